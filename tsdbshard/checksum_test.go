@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/testing/testhistograms"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -80,7 +81,7 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 }
 
 func TestTablesOfHistogramsAreHashedAsTheSentSamples(t *testing.T) {
-	rng, r, want := rand.New(rand.NewPCG(1, 2)), newRig(t, t.TempDir(), openRange(0, 1e9)), newLogicalHash()
+	rng, r, want := rand.New(rand.NewPCG(testsize.Seed(t, 1), 2)), newRig(t, t.TempDir(), openRange(0, 1e9)), newLogicalHash()
 	for i := range 100 {
 		s := logicalSeries{tenant: 1, labels: canonical("n", fmt.Sprint(100+i)), columns: new(chunk.Columns), samples: testhistograms.Any(rng).Series(rng, 0, 1000, 300)}
 		require.NoError(t, want.series(&s))

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/testing/faultfs"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -348,7 +349,7 @@ func TestNoDamageGivesAWrongValue(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	rng := rand.New(rand.NewPCG(9, 9))
+	rng := rand.New(rand.NewPCG(testsize.Seed(t, 9), 9))
 	const rounds = 300
 	refused, harmless := 0, 0
 	for _, name := range names {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -217,7 +218,7 @@ func (c *churn) sealedIn(tb testing.TB, format quorate.Format) *SealedView {
 }
 
 func TestSelectionsAndListsUnderChurnEqualBruteForce(t *testing.T) {
-	c := &churn{rig: newRig(t, t.TempDir(), openRange(0, churnEnd)), rng: rand.New(rand.NewPCG(3, 4))}
+	c := &churn{rig: newRig(t, t.TempDir(), openRange(0, churnEnd)), rng: rand.New(rand.NewPCG(testsize.Seed(t, 3), 4))}
 	for round := range churnEnd / churnRound {
 		pinned, then := c.view(), slices.Clone(c.series)
 		c.writeRound(round, 40)

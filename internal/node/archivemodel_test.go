@@ -42,7 +42,7 @@ func TestProtocol40EveryKeptPointRestoresToAStateOfTheModel(t *testing.T) {
 		seeds = []uint64{seed}
 	} else if testsize.Long() {
 		for seeds = nil; len(seeds) < 40; {
-			seeds = append(seeds, rand.Uint64N(1e9))
+			seeds = append(seeds, testsize.Seed(t, uint64(2+len(seeds))))
 		}
 	}
 	for _, seed := range seeds {

@@ -40,7 +40,7 @@ func startFederated(t *testing.T) *federated {
 	t.Helper()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
-	f := &federated{now: testserver.Now().Truncate(time.Second), chance: rand.New(rand.NewPCG(1, 2))}
+	f := &federated{now: testserver.Now().Truncate(time.Second), chance: rand.New(rand.NewPCG(testsize.Seed(t, 1), 2))}
 	f.Node = startNode(t, s)
 	for tenant, names := range map[string][]string{
 		"east":  {"Zone", "job", "site"},

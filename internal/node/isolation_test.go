@@ -72,7 +72,7 @@ func TestNoTenantSeesAnothersData(t *testing.T) {
 	var wg sync.WaitGroup
 	seen := make([]int, clients)
 	for client := range clients {
-		random := rand.New(rand.NewPCG(uint64(client), 1))
+		random := rand.New(rand.NewPCG(testsize.Seed(t, uint64(client)), 1))
 		wg.Go(func() {
 			for range requests / clients {
 				tenant, other := random.IntN(tenants), random.IntN(tenants)

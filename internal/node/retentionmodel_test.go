@@ -95,7 +95,7 @@ func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
 		seeds = strings.Split(given, ",")
 	} else if testsize.Long() {
 		for seeds = nil; len(seeds) < 20; {
-			seeds = append(seeds, fmt.Sprint(rand.Uint32()))
+			seeds = append(seeds, fmt.Sprint(testsize.Seed(t, uint64(2+len(seeds)))))
 		}
 	}
 	for _, text := range seeds {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/placement"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -288,7 +289,7 @@ func TestAPausedLoopBlocksItsMoves(t *testing.T) {
 func TestRandomClustersComeToRest(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
-		chance := rand.New(rand.NewPCG(seed, 0))
+		chance := rand.New(rand.NewPCG(testsize.Seed(t, seed), 0))
 		kinds := 1 + chance.IntN(4)
 		zones := func(n int) (letters string) {
 			for range n {

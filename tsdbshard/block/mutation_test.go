@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -157,7 +158,7 @@ func TestDamageIsFoundAndNeverRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			want, err := tc.digest(tc.data)
 			require.NoError(t, err)
-			chance := rand.New(rand.NewPCG(1, 2))
+			chance := rand.New(rand.NewPCG(testsize.Seed(t, 1), 2))
 			const flips = 700
 			for i := range flips {
 				data := bytes.Clone(tc.data)

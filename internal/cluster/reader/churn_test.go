@@ -40,7 +40,7 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 			if round == 2 { // enough for several pages of values and series
 				pods = 120
 			}
-			h := newChurn(t, newRigOf(t, others), rand.New(rand.NewPCG(7, uint64(round))), pods)
+			h := newChurn(t, newRigOf(t, others), rand.New(rand.NewPCG(testsize.Seed(t, 7), uint64(round))), pods)
 			for event := range events {
 				h.next(t, events-event)
 				for i := range queries {

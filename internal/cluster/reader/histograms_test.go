@@ -37,7 +37,7 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := &histogramHistory{history: newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(36, uint64(round))), now.Truncate(time.Hour).UnixMilli())}
+			h := &histogramHistory{history: newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 36), uint64(round))), now.Truncate(time.Hour).UnixMilli())}
 			for _, event := range []func(*testing.T){h.writeAll, h.flushAll, h.sealAll, h.changeSealed, h.cool} {
 				event(t)
 				for range queries {

@@ -47,7 +47,7 @@ func inHistories(t *testing.T, seed uint64, test func(*testing.T, *history)) {
 			hourNow = time.Unix(0, 0).UTC()
 		}
 		t.Run(fmt.Sprintf("round %d, %d other nodes, in %d", round, others, hourNow.Year()), func(t *testing.T) {
-			h := newHistory(t, newRigOf(t, others), rand.New(rand.NewPCG(seed, uint64(round))), hourNow.UnixMilli())
+			h := newHistory(t, newRigOf(t, others), rand.New(rand.NewPCG(testsize.Seed(t, seed), uint64(round))), hourNow.UnixMilli())
 			h.queries = queries
 			test(t, h)
 		})

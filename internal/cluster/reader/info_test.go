@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // writeTargets writes targets that lack a job, an instance or info series, or whose info series replace
@@ -51,7 +52,7 @@ func writeTargets(t *testing.T, r *rig, rng *rand.Rand) {
 
 func TestInfoEqualsPrometheusEngine(t *testing.T) {
 	t.Parallel()
-	seen, rng := agreement{uncounted: true}, rand.New(rand.NewPCG(4, 8))
+	seen, rng := agreement{uncounted: true}, rand.New(rand.NewPCG(testsize.Seed(t, 4), 8))
 	with := newStrictEngine(t, causes{"modifier": "@", "duplicates": "rival"})
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	for range 4 {

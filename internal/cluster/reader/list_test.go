@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // Each series that has a sample in the range is listed once, wherever it lies, and none
@@ -27,7 +28,7 @@ func TestSeriesAreListedOnce(t *testing.T) {
 	for round := range 9 {
 		others := 2 * (round % 3 / 2)
 		t.Run(fmt.Sprintf("round %d, %d other nodes", round, others), func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(7, uint64(round)))
+			rng := rand.New(rand.NewPCG(testsize.Seed(t, 7), uint64(round)))
 			r := newRigOf(t, others)
 			if round >= 5 {
 				r.lists.bytes = 1 // all after the first page is sorted, not remembered

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // variable is what a dashboard asks to fill a menu.
@@ -83,7 +84,7 @@ func TestProtocol26ListsWithTheResultCacheAreThoseWithout(t *testing.T) {
 	t.Parallel()
 	for round := range 3 {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := newLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(26, uint64(round))))
+			h := newLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 26), uint64(round))))
 			if round == 2 {
 				h.lists.bytes = 1 // all after the first page is sorted, not remembered
 			}

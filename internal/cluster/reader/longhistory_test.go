@@ -36,7 +36,7 @@ func TestProtocol25LongWindowsEqualPrometheusEngine(t *testing.T) {
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := newLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(24, uint64(round))))
+			h := newLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 24), uint64(round))))
 			var earlier []query
 			for _, event := range []func(*testing.T){h.sealMost, h.addLate, h.deleteRanges, h.cut, h.hideOldest} {
 				event(t)

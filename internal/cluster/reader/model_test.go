@@ -99,7 +99,7 @@ func runModel(t *testing.T, r *rig, seed uint64) {
 	if err := r.client.SetTenantRetention(t.Context(), second, 75*time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	run := &modelRun{rig: r, keeper: k, rng: rand.New(rand.NewPCG(seed, 1)), tenants: []*modelTenant{
+	run := &modelRun{rig: r, keeper: k, rng: rand.New(rand.NewPCG(testsize.Seed(t, seed), 1)), tenants: []*modelTenant{
 		{id: r.tenant, oldest: at(-7 * 86400), series: map[string]map[int64]float64{}},
 		{id: second, oldest: at(-75 * 60), series: map[string]map[int64]float64{}},
 	}}

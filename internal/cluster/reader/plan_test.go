@@ -29,14 +29,14 @@ func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 	seen := agreement{uncounted: true}
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(35, uint64(round))), now.Truncate(time.Hour).UnixMilli())
+			h := newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 35), uint64(round))), now.Truncate(time.Hour).UnixMilli())
 			for samples := range slices.Chunk(churningPods(h.rng, h.start, h.start+2*hour), 2000) {
 				h.write(t, samples)
 			}
 			h.touched = h.written[0]
 			h.sealBucket(t)
 			for i := range queries {
-				q, ctx := nestedQuery(rand.New(rand.NewPCG(uint64(round), uint64(i))), h.start), t.Context()
+				q, ctx := nestedQuery(rand.New(rand.NewPCG(testsize.Seed(t, uint64(round)), uint64(i))), h.start), t.Context()
 				if i%2 == 0 {
 					ctx = queryctx.WithoutCache(ctx)
 				}

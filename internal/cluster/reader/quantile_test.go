@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // Quantiles of classic histograms equal those of Prometheus' engine, warnings included,
@@ -24,7 +25,7 @@ func TestQuantilesEqualPrometheusEngine(t *testing.T) {
 		{"0.1", "1", "+Inf", ""},
 		{"0.1", "1"},
 	} {
-		rng := rand.New(rand.NewPCG(5, uint64(round)))
+		rng := rand.New(rand.NewPCG(testsize.Seed(t, 5), uint64(round)))
 		r := newRig(t)
 		for s := range 12 {
 			for _, le := range bounds {

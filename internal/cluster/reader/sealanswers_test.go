@@ -39,7 +39,7 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	rounds := max(2, queries/2000)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			d := newSealDays(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(46, uint64(round))))
+			d := newSealDays(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 46), uint64(round))))
 			c.acrossSeal(t, d, queries/rounds/2, "open", "sealed")
 			d.changeSealed(t)
 			c.acrossSeal(t, d, queries/rounds/2, "with overlays", "merged")

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -147,8 +148,8 @@ func TestProtocol47EveryReadHidesExpiredSeries(t *testing.T) {
 // The engine's answers come from a twin in which the expired samples are deleted.
 func TestProtocol47KernelsEqualPrometheusEngineWithoutExpiredSeries(t *testing.T) {
 	t.Parallel()
-	h := newLongHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(47, 1)))
-	twin := newLongHistory(t, newRig(t), rand.New(rand.NewPCG(47, 1)))
+	h := newLongHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(testsize.Seed(t, 47), 1)))
+	twin := newLongHistory(t, newRig(t), rand.New(rand.NewPCG(testsize.Seed(t, 47), 1)))
 	for _, one := range []*longHistory{h, twin} {
 		one.sealMost(t)
 		one.addLate(t)

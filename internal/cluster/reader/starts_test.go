@@ -40,7 +40,7 @@ func TestProtocol25StartTimestampsEqualPrometheusEngine(t *testing.T) {
 	with.engine = usingStarts{with.engine}
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := emptyLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(25, uint64(round))))
+			h := emptyLongHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 25), uint64(round))))
 			late := h.writeStartedSeries(t)
 			deleteRange := func(t *testing.T) {
 				from := h.someTime()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // pod is a series with a sample at each ms of its life.
@@ -82,7 +83,7 @@ func TestRowsOfAnyLifeAreMergedSplicedAndPacked(t *testing.T) {
 		group string
 		step  int
 	}
-	rng, room := rand.New(rand.NewPCG(1, 1)), Room{MaxValues: math.MaxInt}
+	rng, room := rand.New(rand.NewPCG(testsize.Seed(t, 1), 1)), Room{MaxValues: math.MaxInt}
 	for round := range 42 {
 		const n, steps = 1200, 100
 		plan := &Plan{End: steps - 1, Step: 1, Window: 1, Aggregation: Aggregation(round) % (Max + 1)}

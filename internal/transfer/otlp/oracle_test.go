@@ -24,6 +24,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -329,14 +330,15 @@ func TestRandomRequestsEqualPrometheus(t *testing.T) {
 		t.Fatal(err)
 	}
 	var c comparison
-	seed := uint64(0)
+	first := testsize.Seed(t, 0)
+	seed := first
 	for ; c.requests < requests; seed++ {
 		body, settings := randomRequest(seed)
 		if err := c.check(t, body, settings); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	t.Logf("compared %d of %d requests, with %d samples and %d rejected points", c.requests, seed, c.samples, c.rejected)
+	t.Logf("compared %d of %d requests, with %d samples and %d rejected points", c.requests, seed-first, c.samples, c.rejected)
 }
 
 func FuzzParse(f *testing.F) {
