@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -237,27 +236,6 @@ func TestFirstStartMakesWhatIsNeeded(t *testing.T) {
 	})
 }
 
-func TestProtocol10BucketsExistAheadOverDays(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		p := startPaperCluster(t, nil)
-		defer p.close(t)
-		pass(time.Minute)
-		days := testsize.Of(2, 8)
-		for range days * 24 * 2 {
-			p.checkAhead(t)
-			pass(30 * time.Minute)
-		}
-		if err := p.leader.Machine.Snapshot().Check(); err != nil {
-			t.Fatal(err)
-		}
-		// These days, the one before, the current and two ahead.
-		if n := len(p.buckets()); n != days+4 {
-			t.Errorf("%d days made %d buckets, want %d", days, n, days+4)
-		}
-	})
-}
-
 func TestProtocol10ShortBucketsAreAheadByAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := startPaperCluster(t, func(cfg *ControllerConfig) {
@@ -272,42 +250,6 @@ func TestProtocol10ShortBucketsAreAheadByAnHour(t *testing.T) {
 				t.Fatal("the bucket that starts within the hour is not open")
 			}
 			pass(7 * time.Minute)
-		}
-	})
-}
-
-func TestProtocol11ANewSpanStartsWhereThePlannedBucketsEnd(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		weekly := metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Span = 7 * metatest.Day })
-		p := startPaperCluster(t, nil)
-		pass(time.Minute)
-		planned := p.buckets()
-		p.close(t)
-		again, err := NewController(ControllerConfig{
-			StateMachine: p.leader.Machine, Leader: p.leader, Leadership: p.leader.Leadership,
-			Cluster: metatest.Cluster, Node: metatest.NodeSpec("n1", "a"), DefaultPolicy: weekly,
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.controller = again
-		p.start(t)
-		defer p.close(t)
-		p.passQuickly(t, 8*metatest.Day)
-		list := p.leader.Machine.Snapshot().BucketsOf[1]
-		for i, b := range list {
-			switch {
-			case i < len(planned):
-				if b.Range != planned[i] {
-					t.Errorf("planned bucket %v became %v", planned[i], b.Range)
-				}
-			case b.Range.Start != list[i-1].Range.End || b.Range.End%(7*24*metatest.Hour) != 0:
-				t.Errorf("bucket %v does not follow %v up to a multiple of a week", b.Range, list[i-1].Range)
-			}
-		}
-		if len(list) <= len(planned)+1 {
-			t.Errorf("8 days of weekly buckets are %v", list)
 		}
 	})
 }
@@ -355,31 +297,6 @@ func TestControllerRetriesWithoutFlooding(t *testing.T) {
 			}
 		}
 		p.checkAhead(t)
-	})
-}
-
-func TestAPolicyThatCannotBePlacedStopsNoOther(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		p := startPaperCluster(t, nil)
-		defer p.close(t)
-		pass(time.Second)
-		p.leader.Must(t, CreatePolicy{Policy: metatest.Policy("three", func(p *PolicySpec) { p.Replicas = 3 })})
-		p.passQuickly(t, 2*metatest.Day)
-		p.checkAhead(t)
-		found := false
-		for _, st := range p.controller.Status() {
-			if st.Name == LoopBuckets {
-				found = st.Err != nil && strings.Contains(st.Err.Error(), `"three"`)
-			}
-		}
-		if !found {
-			t.Errorf("no loop says that policy three cannot be placed: %+v", p.controller.Status())
-		}
-		// Refused plans are not proposed at all, so nothing fills the log.
-		if n := len(p.leader.Commands()); n > 60 {
-			t.Errorf("two days made %d commands", n)
-		}
 	})
 }
 

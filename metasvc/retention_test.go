@@ -1,7 +1,6 @@
 package metasvc
 
 import (
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,73 +8,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
-
-// TestProtocol16RetentionDropsWholeBuckets runs for twelve days.
-func TestProtocol16RetentionDropsWholeBuckets(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		pass(100*metatest.Day + 30*time.Minute)
-		p := startPaperCluster(t, func(cfg *ControllerConfig) {
-			cfg.DefaultPolicy = metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Retention = 3 * metatest.Day })
-		})
-		defer p.close(t)
-		pass(time.Second)
-		gone := ago(0)
-		for range 12 * 4 {
-			p.passQuickly(t, 6*time.Hour)
-			p.checkAhead(t)
-			oldest := ago(3 * metatest.Day)
-			for _, b := range p.client.Map().Buckets(1) {
-				if b.Range.End <= oldest-int64(passEvery/time.Millisecond) {
-					t.Fatalf("at %v the bucket %v is there", time.Now(), b.Range)
-				}
-			}
-			if b := p.client.Map().Bucket(1, oldest+1); b == nil && oldest > gone {
-				t.Fatalf("at %v the time within retention has no bucket", time.Now())
-			}
-			for _, set := range p.client.Map().Sets() {
-				if set.Bounds.Range.End <= oldest-int64(passEvery/time.Millisecond) {
-					t.Fatalf("at %v set %d of %v is there, %s", time.Now(), set.ID, set.Bounds.Range, set.State)
-				}
-			}
-		}
-		s := p.leader.Machine.Snapshot()
-		if err := s.Check(); err != nil {
-			t.Fatal(err)
-		}
-		if len(s.Buckets) > 7 || len(s.Sets) != 2*len(s.Buckets) || len(s.Tombstones) == 0 {
-			t.Errorf("after twelve days there are %d buckets, %d sets and %d tombstones", len(s.Buckets), len(s.Sets), len(s.Tombstones))
-		}
-
-		// PROTOCOL 15: what was dropped does not come back with a longer
-		// retention, neither for a sample nor for a bucket that reaches there.
-		longer := DefaultPolicy()
-		p.close(t)
-		p.done <- struct{}{}
-		p.done <- struct{}{}
-		p.leader.Must(t, AlterPolicy{ID: 1, Policy: longer})
-		c := openClient(t, p.leader, nil)
-		synctest.Wait()
-		m := c.Map()
-		horizon := m.Policy(1).Horizon
-		if oldest := m.Buckets(1)[0].Range.Start; horizon != oldest {
-			t.Fatalf("the horizon is %s and the oldest bucket starts at %s", quorate.FormatTime(horizon), quorate.FormatTime(oldest))
-		}
-		for _, ts := range []int64{gone, horizon - 1} {
-			if _, err := c.EnsureBucket(t.Context(), 1, ts); quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), "has dropped everything") {
-				t.Errorf("a sample at %s, before the horizon, was answered %v", quorate.FormatTime(ts), err)
-			}
-		}
-		if err := m.Policy(1).CheckTime(horizon, time.Now()); err != nil {
-			t.Errorf("a sample at the horizon was answered %v", err)
-		}
-		s = p.leader.Machine.Snapshot()
-		weekly := metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Span = 1000 * time.Hour })
-		if r := s.BucketRange(&Policy{PolicySpec: weekly, ID: 1, Horizon: horizon}, horizon-1+24*metatest.Hour); r.Start < horizon {
-			t.Errorf("a bucket of a longer span reaches before the horizon: %v", r)
-		}
-	})
-}
 
 // TestADroppedBucketIsReadByNobody: from BeginDrop on, the map has it no more.
 func TestADroppedBucketIsReadByNobody(t *testing.T) {

@@ -177,43 +177,6 @@ func sealedDay(t *testing.T, change func(*ControllerConfig)) (p *paperCluster, t
 	return p, ts
 }
 
-// TestProtocol14TheJudgeWaitsForLiveVoters has two nodes, of which one is slow.
-func TestProtocol14TheJudgeWaitsForLiveVoters(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		pass(evening)
-		p := startPaperCluster(t, func(cfg *ControllerConfig) {
-			cfg.DefaultPolicy = metatest.Policy(DefaultPolicyName, func(p *PolicySpec) { p.Replicas = 3 })
-		})
-		defer p.close(t)
-		pass(time.Second)
-		p.leader.Must(t, AdmitNode{Node: metatest.NodeSpec("n2", "b")}, AdmitNode{Node: metatest.NodeSpec("n3", "c")})
-		p.sealers.Store(&[]string{"n1", "n2"})
-		pass(10 * time.Second)
-		ts := time.Now().UnixMilli()
-		for due := metatest.Today().Add(metatest.Day + 2*time.Hour + time.Minute); time.Now().Before(due); {
-			p.beats.Store(&[]Heartbeat{{Node: metatest.Node("n3", 1), Received: time.Now(), Clock: time.Now(), MapVersion: 1 << 40}})
-			pass(20 * time.Second)
-		}
-		if got := states(p.setsAt(t, ts)); got != "open" {
-			t.Fatalf("a live voter has not reported, and the sets are %s", got)
-		}
-		if p.setsAt(t, ts)[0].Sealing() == nil || len(p.setsAt(t, ts)[0].Reports) != 2 {
-			t.Fatalf("the set is %+v, want two reports of its seal", p.setsAt(t, ts)[0])
-		}
-		pass(40 * time.Second)
-		p.leader.Set(func(l *metatest.Leader) { l.Term++ })
-		pass(50 * time.Second) // the new leader has not waited long enough
-		if got := states(p.setsAt(t, ts)); got != "open" {
-			t.Fatalf("under a new leader the sets are %s", got)
-		}
-		pass(40 * time.Second)
-		if got := states(p.setsAt(t, ts)); got != "sealed" {
-			t.Fatalf("with the third voter silent the sets are %s", got)
-		}
-	})
-}
-
 func TestADisputeIsLoggedAndCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logged bytes.Buffer

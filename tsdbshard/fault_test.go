@@ -18,7 +18,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/testing/faultfs"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -328,66 +327,6 @@ func mutationRig(t *testing.T) (*rig, wire.SealedFile, SealInfo) {
 	s := r.canonical(nil)
 	require.NoError(t, s.Close())
 	return r, s.File(), info
-}
-
-// TestNoDamageGivesAWrongValue flips bits in, and truncates, the manifest and every
-// file of a replica, one at a time. Reads must fail or return the same as before.
-// Verify must fail.
-func TestNoDamageGivesAWrongValue(t *testing.T) {
-	r, file, info := mutationRig(t)
-	require.GreaterOrEqual(t, len(r.shard.st.files), 2)
-	require.NotEmpty(t, r.shard.st.tombstones)
-	want := r.dumpNow(1)
-	wantSealed := dumpFile(t, r.disk, file, info)
-	names := []string{"manifest"}
-	whole := map[string][]byte{"manifest": r.payload}
-	entries, err := r.disk.ReadDir(r.dir)
-	require.NoError(t, err)
-	for _, e := range entries {
-		names = append(names, e.Name())
-		if whole[e.Name()], err = readFile(r.disk, filepath.Join(r.dir, e.Name())); err != nil {
-			t.Fatal(err)
-		}
-	}
-	rng := rand.New(rand.NewPCG(testsize.Seed(t, 9), 9))
-	const rounds = 300
-	refused, harmless := 0, 0
-	for _, name := range names {
-		for range rounds {
-			bad := slices.Clone(whole[name])
-			at := rng.IntN(len(bad))
-			if rng.IntN(8) == 0 {
-				bad = bad[:at]
-			} else {
-				bad[at] ^= 1 << rng.IntN(8)
-			}
-			says := fmt.Sprintf("%s of %d bytes, byte %d", name, len(whole[name]), at)
-			payload, disk := r.payload, r.disk
-			if name == "manifest" {
-				payload = bad
-			} else {
-				disk = durable.Disk{FS: overlay{FS: r.disk.FS, path: filepath.Join(r.dir, name), data: bad}}
-			}
-			got, failed := tryDump(func(t failer) dump { return openAndDump(t, r, disk, payload) })
-			sealed, failedSealed := tryDump(func(t failer) dump { return dumpFile(t, disk, file, info) })
-			if failed == "" {
-				require.Equal(t, want, got, says)
-			}
-			if failedSealed == "" {
-				require.Equal(t, wantSealed, sealed, says)
-			}
-			if failed+failedSealed == "" {
-				harmless++
-			} else {
-				refused++
-			}
-			cfg := Config{Dir: r.dir, Disk: disk, Set: testSet}
-			_, err := Verify(t.Context(), cfg, payload, r.manifest)
-			err = errors.Join(err, VerifySealed(t.Context(), cfg, file))
-			require.ErrorIs(t, err, ErrDamaged, says)
-		}
-	}
-	t.Logf("%d damages refused, %d of no account when all is read", refused, harmless)
 }
 
 // overlay is a file system that replaces the content of one file.

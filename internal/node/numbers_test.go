@@ -1,3 +1,7 @@
+// The race detector's own memory would exceed this test's cap.
+
+//go:build !race
+
 package node
 
 import (

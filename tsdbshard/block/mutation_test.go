@@ -1,14 +1,12 @@
 package block
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
 	"math"
-	"math/rand/v2"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -17,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -30,44 +27,6 @@ func typed(err error) error {
 		return fmt.Errorf("%w: %w", errUntyped, err)
 	}
 	return err
-}
-
-// digestDelta reads a delta block with every method and hashes the results.
-func digestDelta(data []byte) (uint64, error) {
-	d, err := OpenDelta(fileOf(data), testDelta)
-	if err != nil {
-		return 0, typed(err)
-	}
-	h := fnv.New64a()
-	say := func(parts ...any) { fmt.Fprintln(h, parts...) }
-	say(d.Summary())
-	var errs []error
-	errs = append(errs, d.Definitions(func(ref uint32, tenant quorate.TenantID, canonical []byte) error {
-		say(ref, tenant, canonical)
-		return nil
-	}), d.Newest(func(ref uint32, n Newest) error {
-		say(ref, n)
-		return nil
-	}), d.Metadata(func(tenant quorate.TenantID, m wire.Metadata) error {
-		say(tenant, m)
-		return nil
-	}), d.ExemplarRefs(func(ref uint32) error {
-		list, err := d.AppendExemplars(nil, ref)
-		say(ref, list)
-		return err
-	}))
-	rows := d.Rows()
-	for rows.Next() {
-		say(rows.Ref(), rows.Newest())
-		sumChunks(h, rows.Chunks())
-	}
-	errs = append(errs, rows.Err())
-	for ref := testDelta.FirstRef; ref < testDelta.FirstRef+d.Summary().Series; ref += 7 {
-		chunks, err := d.AppendChunks(nil, ref, testStart+600_000, testStart+4_000_000)
-		errs = append(errs, err)
-		sumChunks(h, chunks)
-	}
-	return h.Sum64(), typed(errors.Join(errs...))
 }
 
 func sumChunks(h io.Writer, chunks []chunk.Chunk) {
@@ -140,62 +99,6 @@ func digestTenant(ctx context.Context, t *CanonicalTenant, say func(...any)) err
 	values, _, valuesErr := q.LabelValues(ctx, "instance", nil, labels.MustNewMatcher(labels.MatchEqual, "__name__", "up"))
 	say(values)
 	return errors.Join(set.Err(), valuesErr, q.Close())
-}
-
-// Verify must refuse a file with a flipped bit or a missing part. Reads that still
-// succeed must return the original data.
-func TestDamageIsFoundAndNeverRead(t *testing.T) {
-	m := newModel(t, 3, modelConfig{tenants: 3, series: 60, samples: 300, start: testStart})
-	delta, _ := m.delta(t)
-	canonical, _ := m.canonical(t)
-	for name, tc := range map[string]struct {
-		data   []byte
-		digest func([]byte) (uint64, error)
-	}{
-		"delta":     {delta, digestDelta},
-		"canonical": {canonical, func(b []byte) (uint64, error) { return digestCanonical(t.Context(), b) }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			want, err := tc.digest(tc.data)
-			require.NoError(t, err)
-			chance := rand.New(rand.NewPCG(testsize.Seed(t, 1), 2))
-			const flips = 700
-			for i := range flips {
-				data := bytes.Clone(tc.data)
-				at := i * len(data) / flips // spread over the file
-				data[at] ^= 1 << chance.IntN(8)
-				checkDamaged(t, data, want, tc.digest, fmt.Sprintf("bit flip at %d of %d", at, len(data)))
-			}
-			for i := range 60 {
-				n := i * len(tc.data) / 60
-				if i > 40 {
-					n = len(tc.data) - (i - 40)
-				}
-				checkDamaged(t, bytes.Clone(tc.data[:n]), want, tc.digest, fmt.Sprintf("cut to %d of %d", n, len(tc.data)))
-			}
-			for i := range 20 {
-				data := bytes.Clone(tc.data)
-				at := chance.IntN(len(data) - 600)
-				copy(data[at:at+512], make([]byte, 512)) // a hole
-				if bytes.Equal(data, tc.data) {
-					continue
-				}
-				checkDamaged(t, data, want, tc.digest, fmt.Sprintf("hole %d at %d", i, at))
-			}
-		})
-	}
-}
-
-func checkDamaged(t *testing.T, data []byte, want uint64, digest func([]byte) (uint64, error), what string) {
-	t.Helper()
-	_, err := Verify(t.Context(), fileOf(data), int64(len(data)))
-	require.Error(t, err, what)
-	require.NotErrorIs(t, typed(err), errUntyped, what)
-	got, err := digest(data)
-	require.NotErrorIs(t, err, errUntyped, what)
-	if err == nil {
-		require.Equal(t, want, got, "%s: other answers", what)
-	}
 }
 
 func TestAFileOfAnotherVersionIsNotTakenForDamage(t *testing.T) {

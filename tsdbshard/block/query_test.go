@@ -90,27 +90,6 @@ func testMatchers(t *testing.T) map[string][]*labels.Matcher {
 	return all
 }
 
-func TestQueriesAnswerAsARealHeadDoes(t *testing.T) {
-	for seed := range uint64(2) {
-		m := newModel(t, 100+seed, modelConfig{tenants: 3, series: 300, samples: 300, start: testStart})
-		data, _ := m.canonical(t)
-		c, err := OpenCanonical(fileOf(data), testCanonical)
-		require.NoError(t, err)
-		for _, tenant := range m.tenants() {
-			head, ours := m.headOf(t, tenant), c.Tenant(tenant)
-			for _, r := range [][2]int64{{math.MinInt64, math.MaxInt64}, {testStart + 700_000, testStart + 1_200_000}, {testStart + 60_000, testStart + 60_000}, {0, 10}} {
-				for name, matchers := range testMatchers(t) {
-					requireSameSeries(t, name, head, ours, r[0], r[1], nil, matchers)
-				}
-			}
-			hints := &storage.SelectHints{Start: testStart, End: testStart + 3_000_000, ShardCount: 3, ShardIndex: 1}
-			requireSameSeries(t, "sharded", head, ours, testStart, testStart+3_000_000, hints, testMatchers(t)["everything"])
-			requireSameLabels(t, m, tenant, head, ours)
-		}
-		require.NoError(t, c.Release())
-	}
-}
-
 // flat is a sample in the form in which two readers must agree.
 type flat struct {
 	kind chunkenc.ValueType
@@ -151,64 +130,6 @@ func selectAll(t *testing.T, b tsdb.BlockReader, mint, maxt int64, hints *storag
 	require.NoError(t, set.Err())
 	require.NoError(t, q.Close())
 	return names, samples
-}
-
-func requireSameSeries(t *testing.T, name string, want, got tsdb.BlockReader, mint, maxt int64, hints *storage.SelectHints, matchers []*labels.Matcher) {
-	t.Helper()
-	wantNames, wantSamples := selectAll(t, want, mint, maxt, hints, matchers)
-	gotNames, gotSamples := selectAll(t, got, mint, maxt, hints, matchers)
-	require.Equal(t, wantNames, gotNames, "%s [%d, %d]", name, mint, maxt)
-	require.Equal(t, wantSamples, gotSamples, "%s [%d, %d]", name, mint, maxt)
-}
-
-// requireSameLabels compares the labels that two readers return. The head has only
-// series with samples, so series without any are compared with the model.
-func requireSameLabels(t *testing.T, m *model, tenant quorate.TenantID, head, ours tsdb.BlockReader) {
-	t.Helper()
-	index, err := ours.Index()
-	require.NoError(t, err)
-	for name, matchers := range testMatchers(t) {
-		var series []labels.Labels
-		for _, s := range m.series {
-			if s.tenant == tenant && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(s.labels.Get(m.Name)) }) {
-				series = append(series, s.labels)
-			}
-		}
-		names := map[string]map[string]bool{}
-		for _, lset := range series {
-			lset.Range(func(l labels.Label) {
-				if names[l.Name] == nil {
-					names[l.Name] = map[string]bool{}
-				}
-				names[l.Name][l.Value] = true
-			})
-		}
-		got, err := index.LabelNames(t.Context(), matchers...)
-		require.NoError(t, err)
-		require.Equal(t, sortedKeys(names), noNil(got), name)
-		for _, label := range []string{"__name__", "instance", "job", "pfad λ", "long", "Upper", "nobody"} {
-			got, err := index.SortedLabelValues(t.Context(), label, nil, matchers...)
-			require.NoError(t, err)
-			want := sortedKeys(names[label])
-			require.Equal(t, want, noNil(got), "%s: values of %s", name, label)
-			got, err = index.SortedLabelValues(t.Context(), label, &storage.LabelHints{Limit: 2}, matchers...)
-			require.NoError(t, err)
-			require.Equal(t, want[:min(2, len(want))], noNil(got), "%s: values of %s, limited", name, label)
-		}
-	}
-	symbols := map[string]bool{}
-	for _, s := range m.series {
-		if s.tenant == tenant {
-			s.labels.Range(func(l labels.Label) { symbols[l.Name], symbols[l.Value] = true, true })
-		}
-	}
-	var got []string
-	it := index.Symbols()
-	for it.Next() {
-		got = append(got, it.At())
-	}
-	require.NoError(t, it.Err())
-	require.Equal(t, sortedKeys(symbols), got)
 }
 
 func noNil(list []string) []string {

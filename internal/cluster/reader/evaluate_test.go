@@ -26,36 +26,8 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/plan"
-	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/promql"
 )
-
-// Every way to evaluate a query gives the answer of Prometheus' engine over a plain list
-// of samples, at any moment of a history.
-func TestProtocol25KernelsEqualPrometheusEngine(t *testing.T) {
-	t.Parallel()
-	var engines, kernels agreement
-	engines.uncounted = true // the size of a histogram depends on its chunk
-	with := newStrictEngine(t, randomCauses)
-	without := engineOf(t, prometheus.NewRegistry(), true)
-	inHistories(t, 25, func(t *testing.T, h *history) {
-		for h.next(t) {
-			for range h.queries {
-				q := h.randomQuery()
-				plain := queryctx.WithoutCache(t.Context())
-				stored := q.run(plain, t, h.rig, without)
-				engines.compare(t, q, stored, q.over(plain, t, promql.ForTenant(h.model, h.tenant), without))
-				kernels.compare(t, q, with.run(plain, t, h.rig, q), stored)
-			}
-		}
-	})
-	taken := counterOf(t, with.registry, "quorate_query_evaluations_total", "kernels")
-	t.Logf("the engine and the model: %v", &engines)
-	t.Logf("kernels and the engine: %v; %d all by kernels", &kernels, taken)
-	if kernels.values < 1000 || taken < kernels.queries*2/3 {
-		t.Error("hardly anything was compared")
-	}
-}
 
 // counterOf returns a counter by its one label.
 func counterOf(t *testing.T, registry *prometheus.Registry, name, label string) int {

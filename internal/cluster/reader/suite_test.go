@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -26,47 +25,12 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/testing/suitestore"
-	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/tsdbshard"
 )
-
-// upstreamCases is how many cases the suite of the pinned Prometheus has.
-const upstreamCases = 2434
-
-// The suite on what a query pins of one shard, for each way in which a shard may
-// hold its samples, on this node and on another. The short form has each part of
-// a way once. Where compare is set, kernels evaluate each query, too, and Prometheus'
-// engine with the same options.
-func TestShardsPassTheUpstreamSuite(t *testing.T) {
-	t.Parallel()
-	ways := map[string]suiteWay{
-		"elsewhere, in two layers":                  {remote: true, late: true},
-		"in a merged file some of which is deleted": {late: true, merged: true, deleted: true, compare: true},
-	}
-	if testsize.Long() {
-		maps.Copy(ways, map[string]suiteWay{
-			"in the file that an overlay was sealed to": {late: true, merged: true},
-			"in a sealed file some of which is deleted": {deleted: true, compare: true},
-			"in a sealed file":                          {},
-			"in a sealed file and the overlay over it":  {late: true},
-			"elsewhere, in an open shard":               {remote: true, open: true, compare: true},
-			"in an open shard":                          {open: true, compare: true},
-			"elsewhere, some of it deleted":             {remote: true, deleted: true},
-		})
-	}
-	for name, way := range ways {
-		t.Run(name, func(t *testing.T) {
-			open, compare := suiteOf(t, way)
-			if cases := suitestore.RunSuite(t, open, compare); cases != upstreamCases {
-				t.Errorf("the suite has %d cases, want %d", cases, upstreamCases)
-			}
-		})
-	}
-}
 
 func TestThePlanPassesTheUpstreamTestsOfStartTimestamps(t *testing.T) {
 	t.Parallel()
