@@ -96,8 +96,8 @@ prometheus: ## build the real Prometheus and promtool into BIN
 ci: ## everything that CI runs; needs root
 	.ci/run
 
-soak: ## the long form of everything that CI runs, for hours
-	QUORATE_SOAK=1 .ci/run
+soak: ## the long form of everything that CI runs, with a fresh seed, for hours; STAGES=race runs less
+	QUORATE_SOAK=1 .ci/run $(STAGES)
 
 clean: ## remove BIN (never data)
 	rm -rf $(BIN)
