@@ -272,7 +272,7 @@ func (w *batchWriter) judgeSample(section wire.Section, row int, ref uint32, new
 	case s.time < newest.time:
 		w.stored(s.time)
 		w.st.lifetimes.addSample(ref, s.time)
-		w.result.Late = append(w.result.Late, w.batch.NumberOf(section, row))
+		w.noteLate(w.batch.NumberOf(section, row))
 		return late
 	case s.bits == newest.bits && startsAgree(s.start, newest.start) && s.kind == newest.kind:
 		w.result.Duplicates++
@@ -281,6 +281,14 @@ func (w *batchWriter) judgeSample(section wire.Section, row int, ref uint32, new
 	}
 	w.refuse(section, row, wire.RowConflict)
 	return refused
+}
+
+// noteLate lists a late sample in the result. If a request was overtaken, its other samples are late too.
+func (w *batchWriter) noteLate(n wire.SampleNumber) {
+	if w.result.Late == nil {
+		w.result.Late = make([]wire.SampleNumber, 0, len(w.batch.Series)+len(w.batch.HistogramSeries)-int(n))
+	}
+	w.result.Late = append(w.result.Late, n)
 }
 
 // startsAgree reports whether two start times can be those of one sample. Remote write 1.0 has none.
@@ -411,7 +419,7 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 		w.st.table.setNewest(ref, &s)
 		w.st.live.appendFloat(ref, &newest, &s)
 	case late:
-		err = w.addLate(ref, outOfOrderSample{t: s.time, st: s.start, v: b.Values[i]})
+		err = w.addLate(ref, &s, nil)
 	case refused:
 		return nil
 	case duplicate:
@@ -421,8 +429,8 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 }
 
 // addLate stores the sample that was just judged late.
-func (w *batchWriter) addLate(ref uint32, s outOfOrderSample) error {
-	kept, err := w.st.live.addOutOfOrder(ref, s)
+func (w *batchWriter) addLate(ref uint32, s *newestSample, histogram []byte) error {
+	kept, err := w.st.live.addLate(ref, s, histogram)
 	if !kept {
 		w.result.Discarded = append(w.result.Discarded, w.result.Late[len(w.result.Late)-1])
 	}
@@ -458,7 +466,7 @@ func (w *batchWriter) histograms() error {
 			w.st.table.setNewest(ref, &s)
 			err = live.appendHistogram(ref, decoded, s.bits)
 		case late:
-			err = w.addLate(ref, outOfOrderSample{t: s.time, st: s.start, histogram: encoded})
+			err = w.addLate(ref, &s, encoded)
 		case refused:
 			continue
 		case duplicate:

@@ -11,7 +11,7 @@ import (
 // sample is one decoded sample of any kind.
 type sample = chunk.Sample
 
-// tailEncoder compresses tails and keeps its scratch space.
+// tailEncoder compresses tails and stages, and keeps its scratch space.
 type tailEncoder struct {
 	chunk         chunk.Encoder
 	times, starts [tailRows]int64
@@ -49,6 +49,19 @@ func (e *tailEncoder) encodeOdd(row *memRow, block []byte) chunk.Chunk {
 	}
 	var starts []int64
 	if row.started {
+		starts = e.starts[:n]
+	}
+	return e.chunk.Floats(e.times[:n], starts, e.values[:n])
+}
+
+// encodeStaged returns the chunk of a stage's sorted floats. Its bytes are valid until the next call.
+func (e *tailEncoder) encodeStaged(floats []stagedSample, kind stageKind) chunk.Chunk {
+	for i, s := range floats {
+		e.times[i], e.starts[i], e.values[i] = s.time, s.start, math.Float64frombits(s.value)
+	}
+	n := len(floats)
+	var starts []int64
+	if kind&stageStarted != 0 {
 		starts = e.starts[:n]
 	}
 	return e.chunk.Floats(e.times[:n], starts, e.values[:n])

@@ -118,7 +118,7 @@ func costOfLife(b *testing.B, definitions, entries []quorate.LogEntry) map[strin
 	for some := range slices.Chunk(entries, len(entries)/4) {
 		applyAll(b, s, some)
 		took("apply-ns")
-		cost["memory-B"] += float64(s.st.live.bytes)
+		cost["memory-B"] += float64(s.st.live.size())
 		index = some[len(some)-1].Index
 		f, err := s.Freeze()
 		require.NoError(b, err)

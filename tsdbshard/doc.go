@@ -18,7 +18,7 @@
 //   - A delete masks the blocks and memcaches whose interval ends before it, and no
 //     others. Those written after it do not contain the deleted samples.
 //   - Refs are dense, assigned in Apply order, and never change (PROTOCOL 20).
-//   - Bytes that an open view can see are never overwritten. Slabs, tails and lists are
+//   - Bytes that an open view can see are never overwritten. Slabs, tails, stages and lists are
 //     append-only. Data that must change is copied first while a view is pinned to it.
 //     Released memory is reused only when no open view can see it.
 //   - Frozen memcaches and blocks are immutable. Frozen.Published alone makes a new

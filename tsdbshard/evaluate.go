@@ -214,6 +214,9 @@ func (s *scanner) newestInTail(img *image) foundSample {
 	if t.first() > s.columns.maxt {
 		return foundSample{}
 	}
+	if img.row.stage != 0 && t.last().time > s.columns.maxt { // a late sample may lie between two of the tail
+		return foundSample{}
+	}
 	at, value := t.newestUpTo(s.columns.maxt)
 	return foundSample{at, value, true}
 }

@@ -43,7 +43,7 @@ func TestTheFillCountsEachNameOnceAndSurvivesARestart(t *testing.T) {
 	r.write(&b.Batch)
 	want := Fill{LabelBytes: slabMaxBlock + 2*4, NameBytes: int64(len("family" + "id" + "odd")), Entries: 10 + 12}
 	want.LabelBytes += 2 + 1 // the runs in the lists of the two names
-	want.Samples, want.DataBytes = 10, r.shard.st.live.bytes
+	want.Samples, want.DataBytes = 10, r.shard.st.live.size()
 	require.Equal(t, want, r.shard.Fill())
 	r.flush()
 	want.DataBytes = int64(r.shard.st.files[0].entry.bytes)

@@ -1,10 +1,6 @@
 package tsdbshard
 
-import (
-	"slices"
-
-	"github.com/quorate/quorate/tsdbshard/chunk"
-)
+import "github.com/quorate/quorate/tsdbshard/chunk"
 
 // image is a copy of a row at one moment. The data it refers to never changes.
 type image struct {
@@ -13,16 +9,16 @@ type image struct {
 }
 
 type extraImage struct {
-	open       chunk.Chunk // without rows if there is none
-	outOfOrder []outOfOrderSample
-	run        slabPos
-	exemplars  []exemplarRow
+	open      chunk.Chunk // without rows if there is none
+	exemplars []exemplarRow
 }
 
 // floatsInOrder reports whether the row has no open histograms and no out-of-order samples.
 func (img *image) floatsInOrder() bool {
-	x := img.extra
-	return x == nil || x.open.Rows == 0 && x.run == 0 && len(x.outOfOrder) == 0
+	if img.row.stage != 0 {
+		return false
+	}
+	return img.extra == nil || img.extra.open.Rows == 0
 }
 
 // tailIn returns the row's uncompressed floats; blocks are those of its memcache.
@@ -36,7 +32,7 @@ func (r *memRow) tailIn(blocks [][]byte) tail {
 // image returns a copy of a row's rarely used part. The open histogram chunk is copied
 // if it may change later, because its header counts its samples.
 func (x *rowExtra) image(copyOpen bool) *extraImage {
-	img := &extraImage{outOfOrder: x.outOfOrder, run: x.run, exemplars: x.exemplars}
+	img := &extraImage{exemplars: x.exemplars}
 	if x.open.Empty() {
 		return img
 	}
@@ -74,28 +70,13 @@ func (img *image) appendParts(g *gatherer, dst []part, blocks [][]byte) ([]part,
 			dst = append(dst, p)
 		}
 	}
-	x := img.extra
-	if x == nil {
-		return dst, nil
-	}
-	if x.open.Rows > 0 && g.wants(x.open.MinTime, x.open.MaxTime) {
+	if x := img.extra; x != nil && x.open.Rows > 0 && g.wants(x.open.MinTime, x.open.MaxTime) {
 		dst = append(dst, part{Chunk: x.open})
 	}
-	dst = appendChain(g, dst, blocks, x.run, false)
-	wanted := slices.ContainsFunc(x.outOfOrder, func(s outOfOrderSample) bool { return g.wants(s.t, s.t) })
-	if !wanted {
+	if img.row.stage == 0 {
 		return dst, nil
 	}
-	run, err := encodeOutOfOrder(g.encoder(), x.outOfOrder)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range run {
-		if g.wants(c.MinTime, c.MaxTime) {
-			dst = append(dst, part{Chunk: c})
-		}
-	}
-	return dst, nil
+	return img.row.stageIn(blocks).appendParts(g, dst, blocks)
 }
 
 // newestOf returns the newest in-order sample of a series in a frozen memcache,
@@ -117,7 +98,7 @@ func (m *memcache) newestOf(ref uint32) (newestSample, bool) {
 // hasAny reports whether the memcache has any data of a series.
 func (m *memcache) hasAny(ref uint32) bool {
 	row := m.rowIfAny(ref)
-	return row != nil && (row.rows > 0 || row.last != 0 || row.extra != 0)
+	return row != nil && (row.rows > 0 || row.last != 0 || row.extra != 0 || row.stage != 0)
 }
 
 // savedRows holds a view's copies of the rows, and their rarely used parts, that have

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
-	"sort"
 	"sync"
 	"unsafe"
 
@@ -13,27 +12,22 @@ import (
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
-const (
-	// outOfOrderRows is the number of out-of-order samples of a series that are staged
-	// before they are sorted and compressed as one run.
-	outOfOrderRows = 32
-	// MaxExemplars is the number of exemplars kept for each series: the newest by
-	// (timestamp, value bits, labels). The newest of a union are among the newest of
-	// its parts, so each memcache and file may keep only that many, and reads still
-	// equal the fold over the log.
-	MaxExemplars = 4096
-)
+// MaxExemplars is the number of exemplars kept for each series: the newest by
+// (timestamp, value bits, labels). The newest of a union are among the newest of
+// its parts, so each memcache and file may keep only that many, and reads still
+// equal the fold over the log.
+const MaxExemplars = 4096
 
 // memcache holds the samples of one log interval. The live one changes until Freeze; a
 // frozen one is immutable.
 type memcache struct {
-	pages  []*rowPage // by ref; nil if no series of the page has data
+	pages  []rowPage // by ref
 	extras []*rowExtra
-	room   room // tails, chunk records, encoded histograms, exemplar labels
+	room   room // tails, stages, chunk records, encoded histograms, exemplar labels
 	times  timesMemo
 	enc    tailEncoder
-	bytes  int64 // approximate memory
-	series int64 // with a tail or a rowExtra; one that had both counts twice
+	bytes  int64 // approximate memory, without the lists of room
+	series int64 // with a tail, and with a stage or a rowExtra; one that had both counts twice
 	dirty  bool
 	// exemplarRefs lists the series with exemplars in this memcache, in the order of
 	// their first one.
@@ -60,14 +54,15 @@ const (
 )
 
 type rowPage struct {
-	rows [rowPageRows]memRow
+	// rows is nil if no series of the page has data. They take exactly 8 KiB, a size class of the allocator.
+	rows *[rowPageRows]memRow
 	// epochs has, for each group of rows, the value of memcache.epoch at its last
 	// change.
 	epochs [rowPageRows / groupRows]uint64
 }
 
 // groupRows is the number of rows that are saved into a view together, before the first
-// change of one of them. A group takes 1.8 kB and costs as much to save as two single
+// change of one of them. A group takes 2 kB and costs as much to save as two single
 // rows, and a scrape changes all rows anyway.
 const groupRows = 64
 
@@ -78,9 +73,11 @@ type memRow struct {
 	tail  slabPos // uncompressed floats; 0 if no room is allocated
 	last  slabPos // newest in-order chunk record
 	extra uint32  // number of the row's rowExtra, plus one; 0 for most series
+	stage slabPos // uncompressed late samples; 0 if the series has no late ones
 	tailShape
-	used uint8 // bytes used by the tail
-	size uint8 // bytes allocated for it
+	used   uint8 // bytes used by the tail
+	size   uint8 // bytes allocated for it
+	staged stageShape
 }
 
 // rowExtra is the rarely used part of a series' row.
@@ -91,36 +88,27 @@ type rowExtra struct {
 	// newestBits and newestStart complete the newest sample if it is in open.
 	newestBits  uint64
 	newestStart int64
-	// outOfOrder holds up to outOfOrderRows samples in log order, without duplicate
-	// timestamps. Earlier runs are in the chain that ends at run.
-	outOfOrder []outOfOrderSample
-	run        slabPos
-	exemplars  []exemplarRow // ascending, see compareExemplars
-}
-
-// outOfOrderSample is a staged out-of-order sample: a float, or an encoded
-// histogram in the memcache's slab.
-type outOfOrderSample struct {
-	t, st     int64
-	v         float64
-	histogram []byte
+	exemplars   []exemplarRow // ascending, see compareExemplars
 }
 
 // Sizes for estimating memory.
 const (
-	pageBytes       = int64(unsafe.Sizeof(rowPage{}))
-	extraBytes      = int64(unsafe.Sizeof(rowExtra{})) + 8
-	outOfOrderBytes = int64(unsafe.Sizeof(outOfOrderSample{}))
-	exemplarBytes   = int64(unsafe.Sizeof(exemplarRow{}))
+	pageBytes     = int64(unsafe.Sizeof(rowPage{}))
+	pageRowsBytes = rowPageRows * int64(unsafe.Sizeof(memRow{}))
+	extraBytes    = int64(unsafe.Sizeof(rowExtra{})) + 8
+	exemplarBytes = int64(unsafe.Sizeof(exemplarRow{}))
 )
+
+// size returns the memcache's memory in bytes.
+func (m *memcache) size() int64 { return m.bytes + m.room.beside }
 
 // row returns a series' row for writing.
 func (m *memcache) row(ref uint32) *memRow {
 	page := int(ref >> rowPageBits)
-	if page >= len(m.pages) || m.pages[page] == nil {
+	if page >= len(m.pages) || m.pages[page].rows == nil {
 		m.addPage(page)
 	}
-	p := m.pages[page]
+	p := &m.pages[page]
 	row := &p.rows[ref&rowPageMask]
 	if group := ref / groupRows % (rowPageRows / groupRows); p.epochs[group] != m.epoch {
 		m.touch(p, ref)
@@ -131,12 +119,12 @@ func (m *memcache) row(ref uint32) *memRow {
 func (m *memcache) addPage(page int) {
 	if page >= len(m.pages) {
 		before := cap(m.pages)
-		m.pages = append(m.pages, make([]*rowPage, page+1-len(m.pages))...)
-		m.bytes += int64(8 * (cap(m.pages) - before))
+		m.pages = append(m.pages, make([]rowPage, page+1-len(m.pages))...)
+		m.bytes += pageBytes * int64(cap(m.pages)-before)
 	}
-	m.pages[page] = new(rowPage)
+	m.pages[page].rows = new([rowPageRows]memRow)
 	m.dirty = true
-	m.bytes += pageBytes
+	m.bytes += pageRowsBytes
 }
 
 // touch must be called before the first change of a group of rows since a view was
@@ -157,7 +145,7 @@ func (m *memcache) pinned() bool { return len(m.views) > 0 }
 
 // rowIfAny returns a series' row for reading, or nil.
 func (m *memcache) rowIfAny(ref uint32) *memRow {
-	if page := int(ref >> rowPageBits); page < len(m.pages) && m.pages[page] != nil {
+	if page := int(ref >> rowPageBits); page < len(m.pages) && m.pages[page].rows != nil {
 		return &m.pages[page].rows[ref&rowPageMask]
 	}
 	return nil
@@ -177,7 +165,9 @@ func (m *memcache) extraOf(row *memRow) *rowExtra {
 		m.extras = append(m.extras, &rowExtra{epoch: m.epoch})
 		row.extra = uint32(len(m.extras))
 		m.bytes += extraBytes
-		m.series++
+		if row.stage == 0 {
+			m.series++
+		}
 	}
 	x := m.extras[row.extra-1]
 	if x.epoch == m.epoch {
@@ -404,62 +394,6 @@ func (m *memcache) appendHistogram(ref uint32, s sample, bits uint64) error {
 	m.bytes += int64(x.open.Len() - size)
 	x.newestBits, x.newestStart = bits, s.ST
 	return nil
-}
-
-// addOutOfOrder stages a sample that is older than its series' newest. If a staged
-// sample has the same timestamp, nothing changes, since the first one wins. Timestamps
-// in older runs are not checked here: reads resolve them by age.
-func (m *memcache) addOutOfOrder(ref uint32, s outOfOrderSample) (kept bool, _ error) {
-	row := m.row(ref)
-	x := m.extraOf(row)
-	for i := range x.outOfOrder {
-		if x.outOfOrder[i].t == s.t {
-			return false, nil
-		}
-	}
-	if s.histogram != nil {
-		s.histogram = m.keep(s.histogram)
-	}
-	before := cap(x.outOfOrder)
-	x.outOfOrder = append(x.outOfOrder, s)
-	m.bytes += outOfOrderBytes * int64(cap(x.outOfOrder)-before)
-	if len(x.outOfOrder) < outOfOrderRows {
-		return true, nil
-	}
-	run, err := encodeOutOfOrder(&m.enc.chunk, x.outOfOrder)
-	if err != nil {
-		return true, err
-	}
-	for i := range run {
-		if run[i].Kind == chunk.Floats {
-			x.run = m.putFloats(x.run, &run[i])
-		} else {
-			x.run = m.putHistograms(x.run, run[i])
-		}
-	}
-	if m.pinned() {
-		m.bytes -= outOfOrderBytes * int64(cap(x.outOfOrder))
-		x.outOfOrder = nil
-	} else {
-		x.outOfOrder = x.outOfOrder[:0]
-	}
-	return true, nil
-}
-
-// encodeOutOfOrder sorts staged samples and encodes them.
-func encodeOutOfOrder(enc *chunk.Encoder, staged []outOfOrderSample) ([]chunk.Chunk, error) {
-	samples := make([]sample, len(staged))
-	for i, s := range staged {
-		samples[i] = sample{T: s.t, ST: s.st, V: s.v}
-		if s.histogram != nil {
-			var err error
-			if samples[i].H, samples[i].FH, err = wire.DecodeHistogram(s.histogram); err != nil {
-				return nil, err
-			}
-		}
-	}
-	sort.Slice(samples, func(i, j int) bool { return samples[i].T < samples[j].T })
-	return enc.AppendChunks(nil, samples)
 }
 
 // addExemplar adds an exemplar unless it is already there; see MaxExemplars.

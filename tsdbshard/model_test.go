@@ -167,6 +167,25 @@ func (m *machine) Backfill(t *rapid.T) {
 	require.Equal(t, m.model.apply(t, &b.Batch), m.rig.write(&b.Batch)[0])
 }
 
+// Overtake writes scrapes of two series in any order, and some twice, so that stages fill.
+func (m *machine) Overtake(t *rapid.T) {
+	b, series := batchOf(1, m.model.bounds.Version), [][]byte{m.labels(), m.labels()}
+	start := rapid.SampledFrom([]int64{0, 0, 5}).Draw(t, "start")
+	histograms := rapid.IntRange(0, 3).Draw(t, "histograms") == 0
+	stride := rapid.Int64Range(1, 40).Draw(t, "stride")
+	for i := range rapid.IntRange(stageRows, 3*stageRows).Draw(t, "scrapes") {
+		at := m.clock + 3 - int64(i)*stride%41
+		for k, lset := range series {
+			if h := m.hists[(i+k)%len(m.hists)]; histograms {
+				b.histogram(lset, at, start, h.H, h.FH)
+			} else {
+				b.floatWithStart(lset, at, start, m.values[(i+k)%len(m.values)])
+			}
+		}
+	}
+	require.Equal(t, m.model.apply(t, &b.Batch), m.rig.write(&b.Batch)[0])
+}
+
 func (m *machine) Bounds(t *rapid.T) {
 	b := m.model.bounds
 	b.Version += quorate.BoundsVersion(rapid.IntRange(0, 1).Draw(t, "version step"))

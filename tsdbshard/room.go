@@ -1,5 +1,7 @@
 package tsdbshard
 
+import "unsafe"
+
 // room is a slab whose parts can be returned. They are reused once no view can refer to
 // them.
 type room struct {
@@ -12,7 +14,9 @@ type room struct {
 
 const (
 	roomUnit    = 16
-	roomClasses = 15
+	roomClasses = 64
+	// maxReusedBytes is the size of the largest part that can be returned. Most encoded histograms fit.
+	maxReusedBytes = roomClasses * roomUnit
 )
 
 // retiredRoom may be read by views up to epoch.
@@ -25,7 +29,7 @@ type retiredRoom struct {
 // unitsOf returns the number of units that n bytes take.
 func unitsOf(n int) int { return (n + roomUnit - 1) / roomUnit }
 
-// take reserves n bytes, at most the size of the largest class. It also returns the
+// take reserves n bytes, at most maxReusedBytes. It also returns the
 // actual size, which includes the rest of the last unit.
 func (r *room) take(n int) (at slabPos, size int) {
 	units := unitsOf(n)
@@ -50,20 +54,24 @@ func (r *room) takeExactly(n int) (slabPos, []byte) {
 
 // give returns a part that no view can refer to.
 func (r *room) give(at slabPos, size int) {
-	units := size / roomUnit
-	r.free[units] = append(r.free[units], at)
+	free := &r.free[size/roomUnit]
+	before := cap(*free)
+	*free = append(*free, at)
+	r.beside += int64(cap(*free)-before) * int64(unsafe.Sizeof(at))
 }
 
 // retire returns a part that views up to an epoch may refer to.
 func (r *room) retire(at slabPos, size int, epoch uint64) {
+	before := cap(r.retired)
 	r.retired = append(r.retired, retiredRoom{epoch: epoch, at: at, units: uint8(size / roomUnit)})
+	r.beside += int64(cap(r.retired)-before) * int64(unsafe.Sizeof(retiredRoom{}))
 }
 
 // reclaim frees the parts that were retired before the oldest view was taken.
 func (r *room) reclaim(oldest uint64) {
 	for r.drained < len(r.retired) && r.retired[r.drained].epoch < oldest {
 		p := r.retired[r.drained]
-		r.free[p.units] = append(r.free[p.units], p.at)
+		r.give(p.at, int(p.units)*roomUnit)
 		r.drained++
 	}
 	if 2*r.drained > len(r.retired) {

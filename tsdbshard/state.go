@@ -170,9 +170,9 @@ func (st *state) advance(index uint64) {
 
 // memcacheBytes is the memory of the samples that are not yet in a file.
 func (st *state) memcacheBytes() int64 {
-	n := st.live.bytes
+	n := st.live.size()
 	for _, m := range st.frozen {
-		n += m.bytes
+		n += m.size()
 	}
 	return n
 }

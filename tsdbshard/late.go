@@ -1,0 +1,121 @@
+package tsdbshard
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// addLate stages a sample that is older than its series' newest. histogram is its encoding, or nil for
+// a float. If a staged sample has the same timestamp, nothing changes, since the first one wins.
+// Timestamps in older runs are not checked here: reads resolve them by age.
+func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept bool, _ error) {
+	var kind stageKind
+	if s.start != 0 {
+		kind = stageStarted
+	}
+	if histogram != nil {
+		kind = stageHistograms | stageStarted // so that a first start timestamp ends no run
+	}
+	row := m.row(ref)
+	if row.stage == 0 {
+		if row.extra == 0 {
+			m.series++
+		}
+		m.beginStage(row, kind, s.time, 0)
+	}
+	st := row.stageIn(m.room.blocks)
+	offset, near := st.offsetOf(s.time)
+	switch {
+	case near && st.has(offset):
+		return false, nil
+	case !near || !st.accepts(kind):
+		run, err := m.compressStage(st)
+		if err != nil {
+			return false, err
+		}
+		m.releaseStage(row)
+		m.beginStage(row, kind, s.time, run)
+		offset = 0
+	case int(st.rows) == st.capacity():
+		m.growStage(row)
+	}
+	value := s.bits
+	if histogram != nil {
+		value = m.stageHistogram(histogram)
+	}
+	b := row.stageIn(m.room.blocks).row(int(row.staged.rows))
+	binary.LittleEndian.PutUint32(b, uint32(offset))
+	binary.LittleEndian.PutUint64(b[4:], value)
+	if row.staged.kind&stageStarted != 0 {
+		binary.LittleEndian.PutUint64(b[stageRowBytes:], uint64(s.start))
+	}
+	row.staged.rows++
+	return true, nil
+}
+
+// beginStage gives a row a stage, to which the caller must add a sample.
+func (m *memcache) beginStage(row *memRow, kind stageKind, base int64, lastRun slabPos) {
+	rows := kind.maxRows()
+	if lastRun == 0 {
+		rows = firstStageRows
+	}
+	row.stage, _ = m.take(kind.bytes(rows))
+	row.staged = stageShape{kind: kind}
+	head := row.stage.from(m.room.blocks)
+	binary.LittleEndian.PutUint32(head, uint32(lastRun))
+	binary.LittleEndian.PutUint64(head[linkBytes:], uint64(base))
+}
+
+// growStage moves a row's first stage to memory of the full size. The caller must add a sample.
+func (m *memcache) growStage(row *memRow) {
+	st := row.stageIn(m.room.blocks)
+	at, _ := m.take(st.kind.bytes(st.kind.maxRows()))
+	copy(at.from(m.room.blocks), st.data[:st.kind.bytes(int(st.rows))])
+	m.releaseStage(row)
+	row.stage = at
+}
+
+// releaseStage returns the memory of a row's stage. Views that refer to it keep it.
+func (m *memcache) releaseStage(row *memRow) {
+	st := row.stageIn(m.room.blocks)
+	m.give(row.stage, unitsOf(st.kind.bytes(st.capacity()))*roomUnit)
+}
+
+// stageHistogram copies an encoded histogram, and returns its value in a stage.
+func (m *memcache) stageHistogram(encoded []byte) uint64 {
+	var at slabPos
+	if len(encoded) > maxReusedBytes {
+		at = m.record(nil, encoded)
+	} else {
+		at, _ = m.take(len(encoded))
+		copy(at.from(m.room.blocks), encoded)
+	}
+	return uint64(len(encoded))<<32 | uint64(at)
+}
+
+// compressStage adds a stage's samples to the runs of its series, and returns the position of the last run.
+func (m *memcache) compressStage(st stage) (slabPos, error) {
+	var buf [histogramStageRows]stagedSample
+	staged, run := st.sorted(&buf, math.MinInt64, math.MaxInt64), st.lastRun()
+	if st.kind&stageHistograms == 0 {
+		c := m.enc.encodeStaged(staged, st.kind)
+		return m.putFloats(run, &c), nil
+	}
+	samples, err := st.kind.appendSamples(make([]sample, 0, histogramStageRows), staged, m.room.blocks)
+	if err != nil {
+		return 0, err
+	}
+	chunks, err := m.enc.chunk.AppendChunks(nil, samples)
+	if err != nil {
+		return 0, err
+	}
+	for _, c := range chunks {
+		run = m.putHistograms(run, c)
+	}
+	for _, s := range staged {
+		if at, length := s.histogram(); length <= maxReusedBytes {
+			m.give(at, unitsOf(length)*roomUnit)
+		}
+	}
+	return run, nil
+}
