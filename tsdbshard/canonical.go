@@ -57,6 +57,9 @@ type logicalSeries struct {
 func (s *logicalSeries) decode(g *gatherer, parts []part) (err error) {
 	s.columns.Reset()
 	s.samples, s.parts = s.samples[:0], parts
+	if !hasHistograms(parts) {
+		return g.order.addFloats(s.columns, parts)
+	}
 	held := !overlapping(parts)
 	for i := 0; i < len(parts) && held; i++ {
 		if p := &parts[i]; p.tail.rows > 0 {

@@ -23,13 +23,12 @@ type columnReader struct {
 	starts   bool            // start timestamps are wanted
 
 	columns kernel.Columns
+	sorted  kernel.Columns // the same in order of time, if the parts overlap
 	decoder chunk.ColumnDecoder
 	sources []timeSource // of the columns' times
-	other   []int64      // scratch space
-	merged  []sample
-	added   int  // the number of chunks of this series so far
-	changed bool // its times differ from those of the series before
-	loaded  byte // see chains
+	added   int          // the number of chunks of this series so far
+	changed bool         // its times differ from those of the series before
+	loaded  byte         // see chains
 
 	tailStarts [tailRows]int64 // scratch space
 }
@@ -57,7 +56,7 @@ func (r *columnReader) read(parts []part) (_ *kernel.Columns, err error) {
 	case hasHistograms(parts):
 		err = r.readHistograms(parts)
 	case overlapping(parts):
-		err = r.merge(parts)
+		return r.merge(parts)
 	default:
 		err = r.addParts(parts)
 	}
@@ -73,7 +72,7 @@ func (r *columnReader) begin() {
 	c.Values, c.Starts, c.Histograms, c.Unmarked, r.added = c.Values[:0], c.Starts[:0], nil, true, 0
 }
 
-// addParts adds floats that ascend.
+// addParts adds the floats of parts.
 func (r *columnReader) addParts(parts []part) (err error) {
 	for i := range parts { // they wait for memory together
 		if p := &parts[i]; len(p.Values) > 0 && len(p.Times) > 0 {
@@ -220,21 +219,32 @@ func (r *columnReader) end() *kernel.Columns {
 	return c
 }
 
-// merge reads parts that overlap.
-func (r *columnReader) merge(parts []part) (err error) {
-	if r.merged, err = r.gatherer.merge(r.merged, parts); err != nil {
-		return err
+// merge is read for floats that overlap. They are decoded in log order like any others, so series
+// that were overtaken alike still share their times, and the kernel keeps their windows.
+func (r *columnReader) merge(parts []part) (*kernel.Columns, error) {
+	if err := r.addParts(parts); err != nil {
+		return nil, err
 	}
-	r.other, r.columns.Unmarked = r.other[:0], false
-	for i := range r.merged {
-		r.other = append(r.other, r.merged[i].T)
-		r.columns.Values = append(r.columns.Values, r.merged[i].V)
-		if r.starts {
-			r.columns.Starts.Set(i, r.merged[i].ST)
+	c, sorted := r.end(), &r.sorted
+	if c == nil {
+		return nil, nil
+	}
+	r.order.set(c.Times)
+	sorted.Times, sorted.Run, sorted.Unmarked = r.order.sorted, c.Run, c.Unmarked
+	sorted.Values = appendRanges(sorted.Values[:0], c.Values, r.order.ranges)
+	if len(c.Starts) <= 1 { // all samples have the same
+		sorted.Starts = append(sorted.Starts[:0], c.Starts...)
+		return sorted, nil
+	}
+	sorted.Starts = sorted.Starts[:0]
+	row := 0
+	for _, rows := range r.order.ranges {
+		for i := rows.from; i < rows.to; i++ {
+			sorted.Starts.Set(row, c.Starts.At(i))
+			row++
 		}
 	}
-	r.put(0, r.other)
-	return nil
+	return sorted, nil
 }
 
 // decode writes all samples of a tail, and reports whether one is a stale marker. Of its starts,

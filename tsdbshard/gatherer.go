@@ -26,6 +26,8 @@ type gatherer struct {
 	dec     *chunk.Decoder
 	samples []sample
 	chunks  []chunk.Chunk
+	times   []int64
+	order   timeOrder
 }
 
 // gatherAll returns a gatherer without a limit in time.
@@ -70,19 +72,16 @@ func (g *gatherer) merge(dst []sample, parts []part) ([]sample, error) {
 			return nil, err
 		}
 	}
-	if overlapping(parts) {
-		slices.SortStableFunc(dst, func(a, b sample) int {
-			switch {
-			case a.T < b.T:
-				return -1
-			case a.T > b.T:
-				return 1
-			}
-			return 0
-		})
-		dst = slices.CompactFunc(dst, func(a, b sample) bool { return a.T == b.T })
+	if !overlapping(parts) {
+		return dst, nil
 	}
-	return dst, nil
+	g.times = g.times[:0]
+	for i := range dst {
+		g.times = append(g.times, dst[i].T)
+	}
+	g.order.set(g.times)
+	g.samples = append(g.samples[:0], dst...)
+	return appendRanges(dst[:0], g.samples, g.order.ranges), nil
 }
 
 // mask removes the deleted samples from parts[from:]. It encodes the rest of an

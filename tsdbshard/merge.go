@@ -271,7 +271,7 @@ func (m *deltaMerger) row(ref uint32) error {
 	switch {
 	case areDeltaHistograms(m.parts):
 		m.chunks, err = joinDeltaHistograms(m.chunks[:0], m.parts)
-	case hasHistograms(m.parts) || overlapping(m.parts):
+	case hasHistograms(m.parts):
 		err = m.encode(len(gone) > 0)
 	default:
 		err = m.encodeFloats(ref >= m.src.firstRef)
@@ -289,19 +289,22 @@ func isHalfFull(c *chunk.Chunk) bool {
 	return c.Rows >= chunk.MaxFloatRows/2 || isHistograms && len(c.Values) >= chunkenc.TargetBytesPerHistogramChunk/2
 }
 
-// encodeFloats builds m.chunks from m.parts, which are ascending floats. If the block has the
+// encodeFloats builds m.chunks from m.parts, which are floats. If the block has the
 // beginning of the series, they are cut as in the canonical block, so that the seal can copy them.
 func (m *deltaMerger) encodeFloats(begins bool) error {
 	m.chunks = m.chunks[:0]
 	m.floats.Reset()
-	final := finalChunks(m.parts)
-	for i := range m.parts {
+	final, ordered := finalChunks(m.parts), orderedParts(m.parts)
+	for i := range ordered {
 		if p := &m.parts[i]; i < final || !begins && isHalfFull(&p.Chunk) {
 			m.chunks = append(m.floats.Encode(m.chunks, 0), p.Chunk)
 			m.floats.Truncate()
 		} else if err := p.addTo(&m.floats); err != nil {
 			return err
 		}
+	}
+	if err := m.g.order.addFloats(&m.floats, m.parts[ordered:]); err != nil {
+		return err
 	}
 	m.chunks = m.floats.Encode(m.chunks, 0)
 	return nil

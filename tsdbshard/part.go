@@ -56,11 +56,12 @@ func (t tail) addTo(floats *chunk.Columns) {
 	}
 }
 
-// finalChunks returns how many of a series' first parts, which are ascending floats, are chunks of
+// finalChunks returns how many of a series' first parts, which are floats in log order, are chunks of
 // its canonical block. That block is cut after every MaxFloatRows floats, because its bytes must not
 // depend on flushes (PROTOCOL 14).
 func finalChunks(parts []part) (n int) {
-	for n < len(parts) && parts[n].Rows == chunk.MaxFloatRows {
+	ordered := orderedParts(parts)
+	for n < ordered && parts[n].Rows == chunk.MaxFloatRows {
 		n++
 	}
 	if n == len(parts)-1 && parts[n].tail.rows == 0 && parts[n].Rows < chunk.MaxFloatRows {
@@ -97,6 +98,18 @@ func overlapping(parts []part) bool {
 		}
 	}
 	return false
+}
+
+// orderedParts returns how many of the first parts end before all later ones begin. Sorting changes none of these.
+func orderedParts(parts []part) int {
+	n, later := len(parts), int64(math.MaxInt64)
+	for i := len(parts) - 2; i >= 0; i-- {
+		later = min(later, parts[i+1].MinTime)
+		if parts[i].MaxTime >= later {
+			n = i
+		}
+	}
+	return n
 }
 
 // groupParts splits parts, which are in log order, into groups that do not overlap in

@@ -13,14 +13,15 @@ type rawSeries struct {
 	labels     labels.Labels
 	mint, maxt int64  // of the scan
 	parts      []part // in log order
-	plain      bool   // the parts are floats that ascend
+	floats     bool   // no part has histograms
+	order      timeOrder
 }
 
 var _ rawscan.Series = (*rawSeries)(nil)
 
 // setParts begins another series, and reports whether one of its parts overlaps the scan's range.
 func (s *rawSeries) setParts(parts []part) bool {
-	s.parts, s.plain = parts, !hasHistograms(parts) && !overlapping(parts)
+	s.parts, s.floats = parts, !hasHistograms(parts)
 	for i := range parts {
 		if parts[i].MinTime <= s.maxt && parts[i].MaxTime >= s.mint {
 			return true
@@ -34,17 +35,33 @@ func (s *rawSeries) Labels() labels.Labels { return s.labels }
 
 // FloatRange implements rawscan.Series.
 func (s *rawSeries) FloatRange() (mint, maxt int64, ok bool) {
-	return max(s.mint, s.parts[0].MinTime), min(s.maxt, s.parts[len(s.parts)-1].MaxTime), s.plain
+	mint, maxt = s.parts[0].MinTime, s.parts[0].MaxTime
+	for i := range s.parts {
+		mint, maxt = min(mint, s.parts[i].MinTime), max(maxt, s.parts[i].MaxTime)
+	}
+	return max(s.mint, mint), min(s.maxt, maxt), s.floats
 }
 
 // DecodeFloats implements rawscan.Series.
-func (s *rawSeries) DecodeFloats(to *chunk.Columns, added func() error) (err error) {
-	for i := 0; i < len(s.parts) && err == nil; i++ {
-		if err = s.parts[i].addTo(to); err == nil {
-			err = added()
+func (s *rawSeries) DecodeFloats(to *chunk.Columns, added func() error) error {
+	add := func(group []part) error {
+		if err := s.order.addFloats(to, group); err != nil {
+			return err
+		}
+		return added()
+	}
+	ordered := orderedParts(s.parts) // these need no list of groups
+	for i := range ordered {
+		if err := add(s.parts[i : i+1]); err != nil {
+			return err
 		}
 	}
-	return err
+	for _, group := range groupParts(s.parts[ordered:]) {
+		if err := add(group); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Iterator returns the samples. It groups the parts as queriers do, because the counter reset hints
