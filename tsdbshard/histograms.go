@@ -21,6 +21,8 @@ var errHistograms = fmt.Errorf("native histograms: %w", kernel.NativeHistograms)
 type histogramSpace struct {
 	table   histograms.Table
 	decoder chunk.TableDecoder
+	// The histograms of overlapping parts, in log order and then in order of time.
+	unsorted, sorted histograms.Table
 }
 
 var spareHistogramSpace = sync.Pool{New: func() any { return new(histogramSpace) }}
@@ -57,7 +59,7 @@ func (r *columnReader) readHistograms(parts []part) (err error) {
 	t := r.emptyTable()
 	for _, group := range groupParts(parts) {
 		if c := &group[0].Chunk; len(group) > 1 || !hasHistograms(group) {
-			err = r.appendIterated(t, (&span{parts: group}).Iterator(nil))
+			err = r.appendGroup(t, group)
 		} else if r.plan.Sees(c.MinTime, c.MaxTime) {
 			err = r.native.decoder.AppendRange(t, c, r.mint, r.maxt, r.plan.ReadsBuckets())
 		}
@@ -67,6 +69,59 @@ func (r *columnReader) readHistograms(parts []part) (err error) {
 	}
 	r.putTable()
 	return nil
+}
+
+// appendGroup appends the samples of overlapping parts, or of one part of floats.
+func (r *columnReader) appendGroup(to *histograms.Table, group []part) error {
+	counter, err := r.mergeCounter(group)
+	if err != nil {
+		return err
+	}
+	if counter == nil {
+		return r.appendIterated(to, (&span{parts: group}).Iterator(nil))
+	}
+	to.AppendRows(counter, 0, len(counter.Rows))
+	return nil
+}
+
+// mergeCounter merges the parts of an integer counter that keeps its buckets and has no reset. For any
+// others it returns nil: their hints and empty buckets are known only once they are encoded again.
+func (r *columnReader) mergeCounter(group []part) (*histograms.Table, error) {
+	unsorted, sorted := &r.native.unsorted, &r.native.sorted
+	unsorted.Reset()
+	for i := range group {
+		if group[i].Kind != chunk.Histograms {
+			return nil, nil
+		}
+		if err := r.native.decoder.Append(unsorted, &group[i].Chunk); err != nil {
+			return nil, err
+		}
+		if len(unsorted.Layouts) > 1 {
+			return nil, nil
+		}
+	}
+	r.order.set(unsorted.Times)
+	sorted.Reset()
+	for _, rows := range r.order.ranges {
+		sorted.AppendRows(unsorted, rows.from, rows.to)
+	}
+	for i := range sorted.Rows {
+		if !isPlainCounter(sorted, i) {
+			return nil, nil
+		}
+		sorted.Rows[i].Hint = histogram.NotCounterReset
+	}
+	sorted.Rows[0].Hint = histogram.UnknownCounterReset
+	return sorted, nil
+}
+
+// isPlainCounter reports whether a row is of a counter with exact counts, and continues the row before, if any.
+func isPlainCounter(t *histograms.Table, i int) bool {
+	row := &t.Rows[i]
+	if row.Marked || row.Hint == histogram.GaugeType || t.IsStale(i) || t.Total(i, histograms.Count) >= histograms.ExactCounts {
+		return false
+	}
+	return i == 0 || t.Continues(i)
 }
 
 func (r *columnReader) appendIterated(to *histograms.Table, it chunkenc.Iterator) error {
