@@ -1,6 +1,7 @@
 package tsdbshard
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -20,7 +21,7 @@ import (
 // an overlay, or nil. The lookup ends when proceed returns false, or with an error; the remaining samples
 // count as unchecked then. It changes nothing, and only the counts of tenants depend on it.
 func (s *Shard) FindRepeats(batch []byte, applied *wire.BatchResult, base *SealedView, proceed func() bool) (wire.Repeats, error) {
-	f := repeatFinder{found: wire.Repeats{Unchecked: applied.MayRepeat(base != nil)}}
+	f := repeatFinder{found: wire.Repeats{Unchecked: applied.MayRepeat(base != nil)}, gatherer: gatherer{brief: true}}
 	var err error
 	if f.view, err = s.View(); err != nil {
 		return f.found, err
@@ -38,7 +39,10 @@ func (s *Shard) FindRepeats(batch []byte, applied *wire.BatchResult, base *Seale
 		}
 	}
 	for rows := f.candidates(applied); len(rows) > 0 && proceed(); {
-		n := sort.Search(len(rows), func(i int) bool { return rows[i].ref > rows[0].ref })
+		n := 1
+		for n < len(rows) && rows[n].ref == rows[0].ref {
+			n++
+		}
 		if err := f.check(rows[:n]); err != nil {
 			return f.found, err
 		}
@@ -59,6 +63,30 @@ type repeatFinder struct {
 	gatherer gatherer
 	parts    []part
 	stored   []sample
+	images   []image
+	times    []partTimes // by position in parts
+}
+
+// partTimes are the decoded times of a part of floats. The next series usually has the same.
+type partTimes struct {
+	column []byte // nil for a tail
+	times  []int64
+}
+
+// set decodes the times of a part, unless they are there.
+func (t *partTimes) set(p *part) (err error) {
+	if p.tail.rows > 0 {
+		t.column, t.times = nil, t.times[:0]
+		for r := p.tail.read(); r.next(); {
+			t.times = append(t.times, r.time)
+		}
+		return nil
+	}
+	if len(t.times) != p.Rows || !bytes.Equal(t.column, p.Times) {
+		t.column = p.Times
+		t.times, err = p.AppendTimes(t.times[:0])
+	}
+	return err
 }
 
 // candidate is a sample of the batch that may be a repeat.
@@ -108,10 +136,15 @@ func (f *repeatFinder) check(rows []candidate) (err error) {
 			return err
 		}
 	}
-	if f.parts, err = f.view.appendParts(g, f.parts, ref, &f.view.liveImages(nil, []uint32{ref})[0]); err != nil || len(f.parts) > maxCheckedParts {
+	f.images = f.view.liveImages(f.images[:0], []uint32{ref})
+	if f.parts, err = f.view.appendParts(g, f.parts, ref, &f.images[0]); err != nil || len(f.parts) > maxCheckedParts {
 		return err
 	}
-	if !overlapping(f.parts) && !slices.ContainsFunc(rows, func(c candidate) bool { return c.discarded }) {
+	mayRepeat, err := f.mayRepeat(rows)
+	if err != nil {
+		return err
+	}
+	if !mayRepeat {
 		f.found.Unchecked -= len(rows)
 		return nil
 	}
@@ -125,6 +158,35 @@ func (f *repeatFinder) check(rows []candidate) (err error) {
 	f.compare(rows)
 	f.found.Unchecked -= len(rows)
 	return nil
+}
+
+// mayRepeat reports whether a series' candidates must be compared with its samples. Floats that were
+// only overtaken need not: their times show that each is stored once.
+func (f *repeatFinder) mayRepeat(rows []candidate) (bool, error) {
+	switch {
+	case slices.ContainsFunc(rows, func(c candidate) bool { return c.discarded }):
+		return true, nil
+	case !overlapping(f.parts):
+		return false, nil
+	case hasHistograms(f.parts):
+		return true, nil
+	}
+	g := &f.gatherer
+	g.times = g.times[:0]
+	for i := range f.parts {
+		if i == len(f.times) {
+			f.times = append(f.times, partTimes{})
+		}
+		if err := f.times[i].set(&f.parts[i]); err != nil {
+			return false, err
+		}
+		times := f.times[i].times
+		for k, _ := slices.BinarySearch(times, g.mint); k < len(times) && times[k] <= g.maxt; k++ {
+			g.times = append(g.times, times[k])
+		}
+	}
+	g.order.set(g.times)
+	return len(g.order.sorted) < len(g.times), nil
 }
 
 // compare compares candidates with the stored samples. They are the last of the stored
