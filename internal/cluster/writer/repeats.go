@@ -18,6 +18,9 @@ const (
 	lookupBurst = 2 * time.Second
 	// lookupPerBatch bounds how long the answer to one batch waits.
 	lookupPerBatch = 250 * time.Millisecond
+	// minLookup is the time that must be left to begin a lookup. Each one pins a view and decodes its batch,
+	// so a backlog would otherwise spend the budget on beginnings, and make Apply copy rows for each view.
+	minLookup = 10 * time.Millisecond
 )
 
 // lookupBudget is the time that is left for lookups. The zero value is full.
@@ -65,7 +68,7 @@ func (w *Writer) writeHere(ctx context.Context, replica *replicas.Replica, batch
 func (w *Writer) findRepeats(replica *replicas.Replica, base *metasvc.ReplicaSet, batch []byte, result *wire.BatchResult) (err error) {
 	began := time.Now()
 	allowed := min(w.lookups.spend(began, 0), lookupPerBatch)
-	if allowed <= 0 {
+	if allowed < minLookup {
 		return nil
 	}
 	defer func() { w.lookups.spend(time.Now(), time.Since(began)) }()
