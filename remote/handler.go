@@ -167,9 +167,11 @@ func (h *Handler) finish(ctx context.Context, address string, o outcome, start t
 	h.metrics.answered(o.version, code, h.config.Now().Sub(start))
 	if errors.Is(o.err, haclaim.ErrStandby) {
 		h.metrics.standby.Inc()
+		writepath.MarkDeferred(ctx)
 	}
 	if code == http.StatusServiceUnavailable && reasonOf(o.err).Limit() != "" {
 		h.metrics.throttled.Inc()
+		writepath.MarkDeferred(ctx)
 	}
 	if o.err != nil {
 		h.log(ctx, address, o, code)

@@ -18,6 +18,7 @@ type listeners struct {
 	status *status
 	public *httpserver.Server
 	access *access.Control // of public
+	writes writeResults    // of public
 	admin  *httpserver.Server
 }
 
@@ -35,6 +36,9 @@ func (l *listeners) bind(ctx context.Context, s *config.Config, live *config.Liv
 	}
 	if l.access, err = l.newAccess(s, live, o, metadata); err != nil {
 		return fmt.Errorf("access control: %w", err)
+	}
+	if l.writes, err = newWriteResults(o.Registry); err != nil {
+		return fmt.Errorf("register the metrics of writes: %w", err)
 	}
 	if l.admin, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "admin.listen", Address: s.Admin.Listen, Hosts: config.Split(s.Admin.AllowedHosts), Private: true,

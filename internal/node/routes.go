@@ -36,11 +36,13 @@ type route struct {
 	// confinable opens the route to tokens with selectors. Its handler must obey seriesfilter.ConfinementOf,
 	// or have nothing of any tenant.
 	confinable bool
+	// protocol is empty unless the route stores samples.
+	protocol writeProtocol
 }
 
 // writeRoute returns a route whose handler stores samples through remote.Handler, which obeys selectors.
-func writeRoute(pattern string, handler http.Handler, refuse func(http.ResponseWriter, *http.Request, error)) route {
-	return route{pattern: pattern, need: access.Write, handler: handler, refuse: refuse, confinable: true}
+func writeRoute(protocol writeProtocol, pattern string, handler http.Handler, refuse func(http.ResponseWriter, *http.Request, error)) route {
+	return route{pattern: pattern, need: access.Write, handler: handler, refuse: refuse, confinable: true, protocol: protocol}
 }
 
 // routeTable says which handler serves which path on the two listeners, and to whom.
@@ -91,7 +93,7 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 		}
 	}
 	for _, path := range paths {
-		routes = append(routes, writeRoute(path, write, refuseWrite))
+		routes = append(routes, writeRoute(viaRemoteWrite, path, write, refuseWrite))
 	}
 	routes = append(routes, t.importRoutes(writes)...)
 	routes = append(routes, t.otlpRoutes()...)
@@ -163,16 +165,16 @@ func (t *routeTable) importRoutes(writes *remote.Handler) []route {
 		Now:         t.options.Now,
 	}
 	routes := []route{ // as InfluxDB has them
-		writeRoute("/write", intake.Influx(config), intake.RefuseInflux),
-		writeRoute("/api/v2/write", intake.InfluxV2(config), intake.RefuseInfluxV2),
-		writeRoute("/query", intake.InfluxQuery(), intake.RefuseInflux),
+		writeRoute(viaInflux, "/write", intake.Influx(config), intake.RefuseInflux),
+		writeRoute(viaInflux, "/api/v2/write", intake.InfluxV2(config), intake.RefuseInfluxV2),
+		{pattern: "/query", need: access.Write, handler: intake.InfluxQuery(), refuse: intake.RefuseInflux, confinable: true},
 	}
 	for _, prefix := range promql.Prefixes() { // as VictoriaMetrics has it
 		routes = append(routes,
-			writeRoute(prefix+"/import", intake.JSONLines(config), intake.Refuse),
-			writeRoute(prefix+"/import/csv", intake.CSV(config), intake.Refuse),
-			writeRoute(prefix+"/import/prometheus"+intake.PushgatewayPath, intake.Pushgateway(config), intake.Refuse),
-			writeRoute(prefix+"/import/prometheus", intake.Prometheus(config), intake.Refuse))
+			writeRoute(viaImport, prefix+"/import", intake.JSONLines(config), intake.Refuse),
+			writeRoute(viaImport, prefix+"/import/csv", intake.CSV(config), intake.Refuse),
+			writeRoute(viaImport, prefix+"/import/prometheus"+intake.PushgatewayPath, intake.Pushgateway(config), intake.Refuse),
+			writeRoute(viaImport, prefix+"/import/prometheus", intake.Prometheus(config), intake.Refuse))
 	}
 	for i := range routes {
 		routes[i].handler = httpserver.SameOrigin(t.timed(routes[i].handler, t.vitals.Write))
@@ -185,13 +187,13 @@ func (t *routeTable) otlpRoutes() []route {
 	const path = "/otlp/v1/metrics"
 	otlp := httpserver.SameOrigin(t.timed(t.handlers.Load().otlp, t.vitals.Write))
 	routes := []route{
-		writeRoute(path, otlp, intake.RefuseOTLP),                        // as Mimir has it
-		writeRoute("/opentelemetry/v1/metrics", otlp, intake.RefuseOTLP), // as VictoriaMetrics has it
-		writeRoute("/v1/metrics", otlp, intake.RefuseOTLP),               // which SDKs add to their endpoint
+		writeRoute(viaOTLP, path, otlp, intake.RefuseOTLP),                        // as Mimir has it
+		writeRoute(viaOTLP, "/opentelemetry/v1/metrics", otlp, intake.RefuseOTLP), // as VictoriaMetrics has it
+		writeRoute(viaOTLP, "/v1/metrics", otlp, intake.RefuseOTLP),               // which SDKs add to their endpoint
 		{pattern: "POST " + intake.GRPCPath, need: access.Anyone, handler: http.HandlerFunc(intake.RefuseGRPC), confinable: true},
 	}
 	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, writeRoute(prefix+path, otlp, intake.RefuseOTLP))
+		routes = append(routes, writeRoute(viaOTLP, prefix+path, otlp, intake.RefuseOTLP))
 	}
 	return routes
 }
@@ -217,7 +219,11 @@ func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 		if r.confinable {
 			guard = t.listeners.access.GuardConfinable
 		}
-		mux.Handle(r.pattern, guard(r.need, r.refuse, r.handler))
+		handler := guard(r.need, r.refuse, r.handler)
+		if r.protocol != "" {
+			handler = t.listeners.writes.counted(r.protocol, handler)
+		}
+		mux.Handle(r.pattern, handler)
 	}
 	return mux
 }
