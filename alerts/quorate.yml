@@ -35,16 +35,21 @@ groups:
 
   - alert: QuorateWritesFailing
     # The standby of a healthy HA pair gets 503 between the elected server's scrapes, and so does a backlog over its tenant's rate.
+    # The second half is for clusters of 0.5.0 and earlier, which do not count by protocol.
     expr: |
+      sum by (cluster, protocol) (rate(quorate_write_requests_total{result="failed"}[5m]))
+        / sum by (cluster, protocol) (rate(quorate_write_requests_total{result!="deferred"}[5m])) > 0.05
+      or
       sum by (cluster) (rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
           or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", ""))
         / sum by (cluster) (rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
           or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", "")) > 0.05
+        unless on (cluster) quorate_write_requests_total
     for: 5m
     labels: {severity: critical}
     annotations:
       summary: Writes fail.
-      description: "{{ $value | humanizePercentage }} of the write requests fail. Senders keep their samples and retry, but only for a while."
+      description: "{{ $value | humanizePercentage }} of the {{ or $labels.protocol \"write\" }} requests fail. Senders keep their samples and retry, but only for a while."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesfailing
 
   - alert: QuorateQueriesFailing
@@ -66,6 +71,16 @@ groups:
       summary: The disk of a node is almost full.
       description: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left. It takes no new replicas, and soon no writes."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratediskalmostfull
+
+  # The histogram has the batches of every protocol. So a long import does not count as one slow request.
+  - alert: QuorateWritesSlow
+    expr: histogram_quantile(0.9, sum by (cluster, le) (rate(quorate_remote_write_duration_seconds_bucket[5m]))) > 0.25
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Writes are slow.
+      description: "A tenth of the writes takes more than {{ $value | humanizeDuration }}. Senders may fall behind."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesslow
 
   - alert: QuorateDiskFilling
     expr: quorate_node_free_bytes and predict_linear(quorate_node_free_bytes[1d], 86400) < 0

@@ -27,6 +27,8 @@ tests:
   - {series: 'quorate_meta_replica_sets{instance="b", state="disputed"}', values: '0x64 stale _ 0x114'}
   - {series: 'quorate_remote_write_requests_total{instance="b", code="204"}', values: '0+600x64 stale _ 0+600x114'}
   - {series: 'quorate_remote_write_requests_total{instance="b", code="503"}', values: '0x59 20x5 stale _ 0x4 20x110'}
+  - {series: 'quorate_write_requests_total{protocol="remote_write", result="accepted"}', values: '0+600x64 stale _ 0+600x114'}
+  - {series: 'quorate_write_requests_total{protocol="remote_write", result="failed"}', values: '0x59 20x5 stale _ 0x4 20x110'}
   - {series: 'quorate_query_requests_total{instance="b", code="200"}', values: '0+60x64 stale _ 0+60x114'}
   - {series: 'quorate_query_requests_total{instance="b", code="503"}', values: '0x59 5x5 stale _ 0x4 5x110'}
   - {series: 'quorate_node_broken_replicas{instance="a"}', values: '0x59 stale _ 8 0x119'}
@@ -103,6 +105,48 @@ tests:
         summary: Writes fail.
         description: "10% of the write requests fail. Senders keep their samples and retry, but only for a while."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesfailing
+# Half of the few OTLP requests fail, beside many good remote writes. Deferred requests and a single failed import do not count.
+- name: QuorateWritesFailing for one protocol
+  interval: 1m
+  input_series:
+  - {series: 'quorate_write_requests_total{protocol="remote_write", result="accepted"}', values: '0+9000x15'}
+  - {series: 'quorate_write_requests_total{protocol="remote_write", result="deferred"}', values: '0+9000x15'}
+  - {series: 'quorate_write_requests_total{protocol="remote_write", result="failed"}', values: '0x15'}
+  - {series: 'quorate_remote_write_requests_total{code="503"}', values: '0+9000x15'}
+  - {series: 'quorate_write_requests_total{protocol="otlp", result="accepted"}', values: '0+10x15'}
+  - {series: 'quorate_write_requests_total{protocol="otlp", result="deferred"}', values: '0+10x15'}
+  - {series: 'quorate_write_requests_total{protocol="otlp", result="failed"}', values: '0+10x15'}
+  - {series: 'quorate_write_requests_total{protocol="import", result="failed"}', values: '0x9 1x5'}
+  alert_rule_test:
+  - alertname: QuorateWritesFailing
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: {severity: critical, protocol: otlp}
+      exp_annotations:
+        summary: Writes fail.
+        description: "50% of the otlp requests fail. Senders keep their samples and retry, but only for a while."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesfailing
+# In one cluster, every write waits 0.4 s for a disk. In the other, one in twenty does.
+- name: QuorateWritesSlow
+  interval: 1m
+  input_series:
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="eu", le="0.016"}', values: '0+0x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="eu", le="0.256"}', values: '0+0x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="eu", le="0.512"}', values: '0+100x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="eu", le="+Inf"}', values: '0+100x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="us", le="0.016"}', values: '0+95x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="us", le="0.256"}', values: '0+95x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="us", le="0.512"}', values: '0+100x20'}
+  - {series: 'quorate_remote_write_duration_seconds_bucket{cluster="us", le="+Inf"}', values: '0+100x20'}
+  alert_rule_test:
+  - alertname: QuorateWritesSlow
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: eu}
+      exp_annotations:
+        summary: Writes are slow.
+        description: "A tenth of the writes takes more than 486.4ms. Senders may fall behind."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesslow
 # A quarter of the queries fails.
 - name: QuorateQueriesFailing
   interval: 1m

@@ -145,6 +145,9 @@ func (n *Node) healthy(t *testing.T, rules []rulefmt.Rule, at time.Time) error {
 		if time.Duration(rule.For) >= time.Hour {
 			continue
 		}
+		if rule.Alert == "QuorateWritesSlow" { // it would measure the machine that runs the test
+			continue
+		}
 		if found := n.client().Query(t, "", rule.Expr, at.UnixMilli()); len(found) > 0 {
 			return fmt.Errorf("%s has a reason in a healthy cluster: %v", rule.Alert, found)
 		}
