@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/grafana/grafana-foundation-sdk/go/cog"
-	"github.com/grafana/grafana-foundation-sdk/go/cog/variants"
 	"github.com/grafana/grafana-foundation-sdk/go/common"
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 	"github.com/grafana/grafana-foundation-sdk/go/prometheus"
@@ -19,7 +18,7 @@ type panel struct {
 	about   string
 	unit    string
 	queries []query
-	// number shows the last value instead of a graph.
+	// number shows the current value instead of a graph.
 	number  bool
 	stacked bool
 	// warn and alarm are the values from which on the panel is orange and red. If alarm is
@@ -77,11 +76,7 @@ func source() common.DataSourceRef {
 // build returns the panel with an ID that no other panel of its dashboard has.
 func (p panel) build(id uint32) cog.Builder[dashboard.Panel] {
 	if p.number {
-		return stat.NewPanelBuilder().Id(id).Title(p.title).Description(p.about).Datasource(source()).Unit(p.unit).
-			Height(4).Span(4).Thresholds(p.thresholds()).
-			ColorMode(common.BigValueColorModeValue).GraphMode(common.BigValueGraphModeArea).
-			ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"lastNotNull"})).
-			Orientation(common.VizOrientationAuto).WithTarget(p.queries[0].build(0))
+		return p.buildTile(id)
 	}
 	fill, stacking := 5.0, common.StackingModeNone
 	if p.stacked {
@@ -100,13 +95,26 @@ func (p panel) build(id uint32) cog.Builder[dashboard.Panel] {
 		b.NoValue(p.empty)
 	}
 	for i, q := range p.queries {
-		b.WithTarget(q.build(i))
+		b.WithTarget(q.build(i).Range())
 	}
 	return b
 }
 
-func (q query) build(i int) cog.Builder[variants.Dataquery] {
-	return prometheus.NewDataqueryBuilder().Expr(q.expanded()).LegendFormat(q.legend).Range().EditorMode(prometheus.QueryEditorModeCode).
+// buildTile returns a panel with one number. Its query is an instant one: of a range, Grafana shows the
+// newest point, however old that is. A missing value is red, because whoever should export it is down.
+func (p panel) buildTile(id uint32) cog.Builder[dashboard.Panel] {
+	missing := dashboard.NewSpecialValueMap()
+	missing.Options.Match = dashboard.SpecialValueMatchNullAndNan
+	missing.Options.Result = dashboard.ValueMappingResult{Text: cog.ToPtr("unknown"), Color: cog.ToPtr("red")}
+	return stat.NewPanelBuilder().Id(id).Title(p.title).Description(p.about).Datasource(source()).Unit(p.unit).
+		Height(4).Span(4).Thresholds(p.thresholds()).Mappings([]dashboard.ValueMapping{{SpecialValueMap: missing}}).
+		ColorMode(common.BigValueColorModeValue).GraphMode(common.BigValueGraphModeNone).
+		ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"last"})).
+		Orientation(common.VizOrientationAuto).WithTarget(p.queries[0].build(0).Instant())
+}
+
+func (q query) build(i int) *prometheus.DataqueryBuilder {
+	return prometheus.NewDataqueryBuilder().Expr(q.expanded()).LegendFormat(q.legend).EditorMode(prometheus.QueryEditorModeCode).
 		Datasource(source()).RefId(string(rune('A' + i)))
 }
 
@@ -118,6 +126,9 @@ func (p panel) thresholds() cog.Builder[dashboard.ThresholdsConfig] {
 	var steps []dashboard.Threshold
 	switch {
 	case p.warn == 0 && p.alarm == 0:
+		if p.number {
+			base.Color = "text" // green would call any value good
+		}
 		steps = []dashboard.Threshold{base}
 	case p.alarm >= p.warn:
 		steps = []dashboard.Threshold{base, step("orange", p.warn), step("red", p.alarm)}
