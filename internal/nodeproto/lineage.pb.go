@@ -329,7 +329,11 @@ type LineageFile struct {
 	Sightings []*Sighting            `protobuf:"bytes,2,rep,name=sightings,proto3" json:"sightings,omitempty"`
 	// The runs of which others have seen more than this directory has. Its replicas were
 	// held for them.
-	Abandoned     []uint64 `protobuf:"fixed64,3,rep,packed,name=abandoned,proto3" json:"abandoned,omitempty"`
+	Abandoned []uint64 `protobuf:"fixed64,3,rep,packed,name=abandoned,proto3" json:"abandoned,omitempty"`
+	// The latest run has not stopped cleanly, or not yet.
+	Running bool `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	// The times of the latest starts that followed a crash, since the last clean stop.
+	CrashesMs     []int64 `protobuf:"varint,5,rep,packed,name=crashes_ms,json=crashesMs,proto3" json:"crashes_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -385,6 +389,20 @@ func (x *LineageFile) GetAbandoned() []uint64 {
 	return nil
 }
 
+func (x *LineageFile) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *LineageFile) GetCrashesMs() []int64 {
+	if x != nil {
+		return x.CrashesMs
+	}
+	return nil
+}
+
 // Greeting is the request and the answer of node.greet. Two processes admit each other when
 // both have said ACCEPTED. They go on greeting every second.
 type Greeting struct {
@@ -403,8 +421,10 @@ type Greeting struct {
 	// The process that the verdict is about.
 	Judged uint64 `protobuf:"fixed64,8,opt,name=judged,proto3" json:"judged,omitempty"`
 	// For a person.
-	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
-	LostRun       uint64 `protobuf:"fixed64,10,opt,name=lost_run,json=lostRun,proto3" json:"lost_run,omitempty"`
+	Reason  string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	LostRun uint64 `protobuf:"fixed64,10,opt,name=lost_run,json=lostRun,proto3" json:"lost_run,omitempty"`
+	// Earlier versions send none.
+	Fitness       *Fitness `protobuf:"bytes,11,opt,name=fitness,proto3" json:"fitness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -509,6 +529,103 @@ func (x *Greeting) GetLostRun() uint64 {
 	return 0
 }
 
+func (x *Greeting) GetFitness() *Fitness {
+	if x != nil {
+		return x.Fitness
+	}
+	return nil
+}
+
+// Fitness is what a node has measured of itself (docs/protocol.md, rule 49).
+type Fitness struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The typical time of a small durable write, and the typical lateness of a timer. If
+	// sync_us is 0, nobody compares itself with the sender.
+	SyncUs uint32 `protobuf:"varint,1,opt,name=sync_us,json=syncUs,proto3" json:"sync_us,omitempty"`
+	LateUs uint32 `protobuf:"varint,2,opt,name=late_us,json=lateUs,proto3" json:"late_us,omitempty"`
+	// A number of fitness.Cause. Any but 0 means that the sender is impaired.
+	Cause uint32 `protobuf:"varint,3,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The times that were compared when the sender was last found slow.
+	OwnUs   uint32 `protobuf:"varint,4,opt,name=own_us,json=ownUs,proto3" json:"own_us,omitempty"`
+	PeersUs uint32 `protobuf:"varint,5,opt,name=peers_us,json=peersUs,proto3" json:"peers_us,omitempty"`
+	// The sender is slow, but not for long enough to be impaired.
+	Suspect       bool `protobuf:"varint,6,opt,name=suspect,proto3" json:"suspect,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fitness) Reset() {
+	*x = Fitness{}
+	mi := &file_internal_nodeproto_lineage_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fitness) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fitness) ProtoMessage() {}
+
+func (x *Fitness) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_lineage_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fitness.ProtoReflect.Descriptor instead.
+func (*Fitness) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_lineage_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Fitness) GetSyncUs() uint32 {
+	if x != nil {
+		return x.SyncUs
+	}
+	return 0
+}
+
+func (x *Fitness) GetLateUs() uint32 {
+	if x != nil {
+		return x.LateUs
+	}
+	return 0
+}
+
+func (x *Fitness) GetCause() uint32 {
+	if x != nil {
+		return x.Cause
+	}
+	return 0
+}
+
+func (x *Fitness) GetOwnUs() uint32 {
+	if x != nil {
+		return x.OwnUs
+	}
+	return 0
+}
+
+func (x *Fitness) GetPeersUs() uint32 {
+	if x != nil {
+		return x.PeersUs
+	}
+	return 0
+}
+
+func (x *Fitness) GetSuspect() bool {
+	if x != nil {
+		return x.Suspect
+	}
+	return false
+}
+
 var File_internal_nodeproto_lineage_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_lineage_proto_rawDesc = "" +
@@ -532,11 +649,14 @@ const file_internal_nodeproto_lineage_proto_rawDesc = "" +
 	"\x04tick\x18\x03 \x01(\x04R\x04tick\x12\x16\n" +
 	"\x06stored\x18\x04 \x01(\x04R\x06stored\x12\x18\n" +
 	"\aaddress\x18\x05 \x01(\tR\aaddress\x12\x1b\n" +
-	"\tseen_from\x18\x06 \x01(\tR\bseenFrom\"\x90\x01\n" +
+	"\tseen_from\x18\x06 \x01(\tR\bseenFrom\"\xc9\x01\n" +
 	"\vLineageFile\x12*\n" +
 	"\x03own\x18\x01 \x01(\v2\x18.quorate.node.v1.LineageR\x03own\x127\n" +
 	"\tsightings\x18\x02 \x03(\v2\x19.quorate.node.v1.SightingR\tsightings\x12\x1c\n" +
-	"\tabandoned\x18\x03 \x03(\x06R\tabandoned\"\xae\x03\n" +
+	"\tabandoned\x18\x03 \x03(\x06R\tabandoned\x12\x18\n" +
+	"\arunning\x18\x04 \x01(\bR\arunning\x12\x1d\n" +
+	"\n" +
+	"crashes_ms\x18\x05 \x03(\x03R\tcrashesMs\"\xe2\x03\n" +
 	"\bGreeting\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x18\n" +
 	"\aprocess\x18\x02 \x01(\x06R\aprocess\x122\n" +
@@ -548,14 +668,22 @@ const file_internal_nodeproto_lineage_proto_rawDesc = "" +
 	"\x06judged\x18\b \x01(\x06R\x06judged\x12\x16\n" +
 	"\x06reason\x18\t \x01(\tR\x06reason\x12\x19\n" +
 	"\blost_run\x18\n" +
-	" \x01(\x06R\alostRun\"O\n" +
+	" \x01(\x06R\alostRun\x122\n" +
+	"\afitness\x18\v \x01(\v2\x18.quorate.node.v1.FitnessR\afitness\"O\n" +
 	"\aVerdict\x12\b\n" +
 	"\x04NONE\x10\x00\x12\f\n" +
 	"\bACCEPTED\x10\x01\x12\b\n" +
 	"\x04WAIT\x10\x02\x12\b\n" +
 	"\x04COPY\x10\x03\x12\v\n" +
 	"\aREWOUND\x10\x04\x12\v\n" +
-	"\aREMOVED\x10\x05B/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	"\aREMOVED\x10\x05\"\x9d\x01\n" +
+	"\aFitness\x12\x17\n" +
+	"\async_us\x18\x01 \x01(\rR\x06syncUs\x12\x17\n" +
+	"\alate_us\x18\x02 \x01(\rR\x06lateUs\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\rR\x05cause\x12\x15\n" +
+	"\x06own_us\x18\x04 \x01(\rR\x05ownUs\x12\x19\n" +
+	"\bpeers_us\x18\x05 \x01(\rR\apeersUs\x12\x18\n" +
+	"\asuspect\x18\x06 \x01(\bR\asuspectB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_lineage_proto_rawDescOnce sync.Once
@@ -570,7 +698,7 @@ func file_internal_nodeproto_lineage_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_nodeproto_lineage_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_internal_nodeproto_lineage_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_internal_nodeproto_lineage_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_internal_nodeproto_lineage_proto_goTypes = []any{
 	(Greeting_Verdict)(0), // 0: quorate.node.v1.Greeting.Verdict
 	(*Lineage)(nil),       // 1: quorate.node.v1.Lineage
@@ -578,21 +706,23 @@ var file_internal_nodeproto_lineage_proto_goTypes = []any{
 	(*Sighting)(nil),      // 3: quorate.node.v1.Sighting
 	(*LineageFile)(nil),   // 4: quorate.node.v1.LineageFile
 	(*Greeting)(nil),      // 5: quorate.node.v1.Greeting
-	(*NodeID)(nil),        // 6: quorate.node.v1.NodeID
+	(*Fitness)(nil),       // 6: quorate.node.v1.Fitness
+	(*NodeID)(nil),        // 7: quorate.node.v1.NodeID
 }
 var file_internal_nodeproto_lineage_proto_depIdxs = []int32{
 	2, // 0: quorate.node.v1.Lineage.runs:type_name -> quorate.node.v1.Run
-	6, // 1: quorate.node.v1.Sighting.node:type_name -> quorate.node.v1.NodeID
+	7, // 1: quorate.node.v1.Sighting.node:type_name -> quorate.node.v1.NodeID
 	1, // 2: quorate.node.v1.LineageFile.own:type_name -> quorate.node.v1.Lineage
 	3, // 3: quorate.node.v1.LineageFile.sightings:type_name -> quorate.node.v1.Sighting
-	6, // 4: quorate.node.v1.Greeting.node:type_name -> quorate.node.v1.NodeID
+	7, // 4: quorate.node.v1.Greeting.node:type_name -> quorate.node.v1.NodeID
 	1, // 5: quorate.node.v1.Greeting.lineage:type_name -> quorate.node.v1.Lineage
 	0, // 6: quorate.node.v1.Greeting.verdict:type_name -> quorate.node.v1.Greeting.Verdict
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	6, // 7: quorate.node.v1.Greeting.fitness:type_name -> quorate.node.v1.Fitness
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_lineage_proto_init() }
@@ -607,7 +737,7 @@ func file_internal_nodeproto_lineage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_lineage_proto_rawDesc), len(file_internal_nodeproto_lineage_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,136 @@
+package fitness
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// A delay is slow if it is at least minSlow, and slowRatio times that of the peers. So a disk of 15 ms
+	// among disks of 1 ms is missed, but nodes on good hardware are never compared by their noise.
+	minSlow   = 20 * time.Millisecond
+	slowRatio = 4
+
+	// busyShare is the part of its processors from which a process counts as busy. Its own goroutines then
+	// delay its timers. A throttled node that still gets this much is missed.
+	busyShare = 0.25
+	// waitsPerSync is about how often a durable write blocks, and has to wait for a processor again.
+	waitsPerSync = 4
+
+	// A verdict outlasts its cause. A follower syncs as often as a leader, so a slow disk keeps showing. But
+	// a node that is short of CPU may look well just because it leads nothing.
+	diskHold  = time.Minute
+	stallHold = 2 * time.Minute
+	// The hold doubles, up to maxHold, if the node is slow again within relapseWithin of a verdict's end.
+	relapseWithin = 5 * time.Minute
+	maxHold       = time.Hour
+
+	// loopCrashes within loopWithin are a crash loop. It is over when the process has run for as long as those
+	// crashes took, and at least for minLoopHold.
+	loopCrashes = 3
+	loopWithin  = 10 * time.Minute
+	minLoopHold = time.Minute
+)
+
+// sample is what a node has measured in about a second.
+type sample struct {
+	// sync is the mean time of the small durable writes, or 0 if none has ended.
+	sync time.Duration
+	// late is by how much a timer was late, and queued how long a runnable goroutine has waited.
+	late, queued time.Duration
+	// cpu is the part of its processors that the process has used.
+	cpu float64
+}
+
+// figures are the typical delays of a node.
+type figures struct{ sync, late time.Duration }
+
+// medianOf returns the figures that at least half of some nodes reach. There must be one.
+func medianOf(nodes []figures) figures {
+	syncs, lates := make([]time.Duration, len(nodes)), make([]time.Duration, len(nodes))
+	for i, f := range nodes {
+		syncs[i], lates[i] = f.sync, f.late
+	}
+	slices.Sort(syncs)
+	slices.Sort(lates)
+	middle := (len(nodes) - 1) / 2
+	return figures{sync: syncs[middle], late: lates[middle]}
+}
+
+// detector makes the verdicts of one process. The times of its calls must not fall.
+type detector struct {
+	syncs, timers window
+	// slow is the last finding of slowness. It lasts until slowUntil, which is hold after it was made.
+	slow      Verdict
+	slowUntil time.Time
+	hold      time.Duration
+	suspect   bool
+	loopUntil time.Time
+}
+
+// newDetector returns the detector of a process that starts now. crashes are the times of the starts that
+// followed a crash, the oldest first.
+func newDetector(now time.Time, crashes []time.Time) *detector {
+	d := new(detector)
+	if len(crashes) < loopCrashes {
+		return d
+	}
+	if took := now.Sub(crashes[len(crashes)-loopCrashes]).Abs(); took <= loopWithin { // the clock may have been set back
+		d.loopUntil = now.Add(max(took, minLoopHold))
+	}
+	return d
+}
+
+// observe takes a sample, compares the node with its peers, and returns its own figures.
+func (d *detector) observe(now time.Time, s sample, peers []figures) figures {
+	timer := delay{at: now, took: s.late}
+	if s.cpu >= busyShare {
+		timer.excused = s.late
+	}
+	d.timers.add(timer)
+	if s.sync > 0 {
+		d.syncs.add(delay{at: now, took: s.sync, excused: waitsPerSync * (s.late + s.queued)})
+	}
+	syncs, timers := d.syncs.summarize(now), d.timers.summarize(now)
+	d.suspect = false
+	if len(peers) > 0 {
+		d.compare(now, syncs, timers, medianOf(peers))
+	}
+	return figures{sync: syncs.typical, late: timers.typical}
+}
+
+func (d *detector) compare(now time.Time, syncs, timers summary, peers figures) {
+	syncLimit, lateLimit := max(minSlow, slowRatio*peers.sync), max(minSlow, slowRatio*peers.late)
+	d.suspect = syncs.latest >= syncLimit || timers.latest >= lateLimit
+	if now.Before(d.slowUntil) { // hysteresis, for a node near a limit
+		syncLimit, lateLimit = syncLimit/2, lateLimit/2
+	}
+	switch {
+	case timers.sustained >= lateLimit: // first, because stalls prolong syncs too
+		d.found(now, Verdict{Cause: Stalls, Own: timers.typical, Peers: peers.late}, stallHold)
+	case syncs.sustained >= syncLimit:
+		d.found(now, Verdict{Cause: SlowDisk, Own: syncs.typical, Peers: peers.sync}, diskHold)
+	}
+}
+
+// found begins or prolongs a verdict of slowness.
+func (d *detector) found(now time.Time, v Verdict, minHold time.Duration) {
+	switch well := now.Sub(d.slowUntil); {
+	case well > relapseWithin:
+		d.hold = 0
+	case well >= 0:
+		d.hold = min(2*d.hold, maxHold)
+	}
+	d.hold = max(d.hold, minHold)
+	d.slow, d.slowUntil = v, now.Add(d.hold)
+}
+
+func (d *detector) verdict(now time.Time) Verdict {
+	switch {
+	case now.Before(d.loopUntil):
+		return Verdict{Cause: CrashLoop}
+	case now.Before(d.slowUntil):
+		return d.slow
+	}
+	return Verdict{Suspect: d.suspect}
+}

@@ -1,0 +1,159 @@
+package fitness
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/instruments"
+)
+
+const (
+	// figuresLife is how long the figures of a silent peer count. Peers send them every second.
+	figuresLife = 5 * time.Second
+	// verdictLife is the same for its verdict, which should outlast the pauses of a crash loop.
+	verdictLife = time.Minute
+)
+
+// Config configures a Monitor. All fields but Registerer are required.
+type Config struct {
+	Self quorate.NodeID
+	// StoresSamples is false for a node without the data role. It has little to do, so nobody is compared with it.
+	StoresSamples bool
+	// Draining reports whether an operator drains a node. It must be fast.
+	Draining   func(quorate.NodeID) bool
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Monitor knows the fitness of all nodes. It is safe for concurrent use.
+type Monitor struct {
+	cfg     Config
+	metrics *metrics
+	sampler sampler
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu    sync.RWMutex
+	nodes map[quorate.NodeID]report // including this one
+}
+
+// report is what a node has last said about itself.
+type report struct {
+	verdict Verdict
+	figures figures
+	at      time.Time
+}
+
+// New returns a monitor that does not measure yet.
+func New(cfg Config) (*Monitor, error) {
+	set := new(instruments.Set)
+	m := &Monitor{cfg: cfg, metrics: newMetrics(set), stop: func() {}, nodes: make(map[quorate.NodeID]report)}
+	return m, instruments.Register(cfg.Registerer, *set...)
+}
+
+// Level returns the fitness of a node.
+func (m *Monitor) Level(node quorate.NodeID) Level {
+	switch v := m.reportOf(node).verdict; {
+	case v.Cause != None:
+		return Impaired
+	case m.cfg.Draining(node):
+		return Draining
+	case v.Suspect:
+		return Suspect
+	}
+	return Fit
+}
+
+// IsImpaired reports whether a node's level is Impaired.
+func (m *Monitor) IsImpaired(node quorate.NodeID) bool { return m.reportOf(node).verdict.Cause != None }
+
+// Impairments returns the verdicts of the impaired nodes, by the text of their IDs.
+func (m *Monitor) Impairments() map[string]Verdict {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	verdicts := make(map[string]Verdict)
+	for node, r := range m.nodes {
+		if r.verdict.Cause != None {
+			verdicts[node.String()] = r.verdict
+		}
+	}
+	return verdicts
+}
+
+func (m *Monitor) reportOf(node quorate.NodeID) report {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.nodes[node]
+}
+
+func (m *Monitor) record(node quorate.NodeID, r report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.nodes[node] = r
+}
+
+// Synced notes how long a small write took to become durable.
+func (m *Monitor) Synced(took time.Duration) { m.sampler.noteSync(took) }
+
+// Start makes the first verdict, and then measures until Close. crashes are the times of this node's starts
+// that followed a crash, the oldest first.
+func (m *Monitor) Start(crashes []time.Time) {
+	began := time.Now()
+	d := newDetector(began, crashes)
+	m.publish(report{verdict: d.verdict(began), at: began}, crashes)
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // Close ends it
+	m.stop = stop
+	m.running.Go(func() {
+		for {
+			s, err := m.sampler.next(ctx)
+			if err != nil {
+				return
+			}
+			now := time.Now()
+			own := d.observe(now, s, m.peerFigures(now))
+			m.publish(report{verdict: d.verdict(now), figures: own, at: now}, crashes)
+		}
+	})
+}
+
+// peerFigures returns the current figures of other nodes, and forgets the nodes that have long been silent.
+func (m *Monitor) peerFigures(now time.Time) (peers []figures) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for node, r := range m.nodes {
+		switch age := now.Sub(r.at); {
+		case node == m.cfg.Self:
+		case age > verdictLife:
+			delete(m.nodes, node)
+		case age <= figuresLife && r.figures.sync > 0:
+			peers = append(peers, r.figures)
+		}
+	}
+	return peers
+}
+
+// publish puts this node's own report into effect.
+func (m *Monitor) publish(r report, crashes []time.Time) {
+	was := m.reportOf(m.cfg.Self).verdict.Cause
+	m.record(m.cfg.Self, r)
+	m.metrics.show(r, crashes)
+	switch v := r.verdict; v.Cause {
+	case was:
+	case None:
+		m.cfg.Logger.Info("this node is no longer impaired", "cause", was.String())
+	default:
+		m.cfg.Logger.Warn("this node is impaired", "cause", v.Cause.String(), "delay", v.Own, "delay_of_peers", v.Peers)
+	}
+}
+
+// Close ends the measurements. It is idempotent.
+func (m *Monitor) Close() {
+	m.stop()
+	m.running.Wait()
+}

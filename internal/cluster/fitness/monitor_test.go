@@ -1,0 +1,102 @@
+package fitness
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
+)
+
+// start starts the monitor of a node. The names "gateway" and "draining" say what such a node is.
+func start(t testing.TB, name string, crashes ...time.Time) *Monitor {
+	t.Helper()
+	m, err := New(Config{
+		Self: quorate.NodeID{Name: name}, StoresSamples: name != "gateway", Logger: slog.New(slog.DiscardHandler),
+		Draining: func(node quorate.NodeID) bool { return node.Name == "draining" },
+	})
+	require.NoError(t, err)
+	m.Start(crashes)
+	t.Cleanup(m.Close)
+	return m
+}
+
+// run lets two nodes sync and greet each other for some seconds.
+func run(t *testing.T, slow, fast *Monitor, seconds int) {
+	t.Helper()
+	for range seconds {
+		slow.Synced(400 * ms)
+		fast.Synced(2 * ms)
+		slow.Learn(fast.cfg.Self, fast.Message())
+		fast.Learn(slow.cfg.Self, slow.Message())
+		require.NoError(t, waiting.For(t.Context(), time.Second))
+	}
+}
+
+func TestPeersLearnAVerdictAndForgetThatOfASilentNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow, fast := start(t, "slow"), start(t, "fast")
+		run(t, slow, fast, 10)
+		require.Equal(t, Suspect, fast.Level(slow.cfg.Self))
+		require.Empty(t, fast.Impairments())
+
+		run(t, slow, fast, 30)
+		for _, m := range []*Monitor{slow, fast} {
+			require.Equal(t, Impaired, m.Level(slow.cfg.Self))
+			require.Equal(t, map[string]Verdict{slow.cfg.Self.String(): {Cause: SlowDisk, Own: 400 * ms, Peers: 2 * ms}}, m.Impairments())
+		}
+		require.InDelta(t, 1, testutil.ToFloat64(slow.metrics.impaired.WithLabelValues("slow_disk")), 0)
+
+		require.NoError(t, waiting.For(t.Context(), verdictLife+sampleEvery))
+		require.Equal(t, Fit, fast.Level(slow.cfg.Self))
+	})
+}
+
+func TestNobodyIsComparedWithAGateway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := start(t, "slow")
+		run(t, slow, start(t, "gateway"), 60)
+		require.Equal(t, Fit, slow.Level(slow.cfg.Self))
+	})
+}
+
+func TestTheFirstMessageNamesACrashLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		m := start(t, "n1", now.Add(-2*time.Hour), now, now, now)
+		require.Equal(t, CrashLoop, Cause(m.Message().GetCause()))
+		require.InDelta(t, 3, testutil.ToFloat64(m.metrics.crashes), 0)
+	})
+}
+
+func TestMessagesOfOtherVersions(t *testing.T) {
+	m, other := start(t, "n1"), quorate.NodeID{Name: "draining"}
+	m.Learn(other, &nodeproto.Fitness{Cause: 99})
+	require.Equal(t, Impaired, m.Level(other))
+	m.Learn(other, nil)
+	require.Equal(t, Draining, m.Level(other))
+	require.Empty(t, m.peerFigures(time.Now()))
+}
+
+func TestManyFastSyncsDoNotHideALongOne(t *testing.T) {
+	var s sampler
+	for range 400 {
+		s.noteSync(ms)
+	}
+	s.noteSync(400 * ms)
+	require.Equal(t, 200*ms, s.takeMeanSync().Truncate(ms))
+	require.Zero(t, s.takeMeanSync())
+}
+
+func BenchmarkSynced(b *testing.B) {
+	m := start(b, "n1")
+	for b.Loop() {
+		m.Synced(ms)
+	}
+}
