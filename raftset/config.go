@@ -101,6 +101,12 @@ type HostConfig struct {
 	// leader. MayLead is called for each group a few times a second. It must be fast, and must not
 	// keep the slice. Default: all may lead.
 	MayLead func(node quorate.NodeID, running []quorate.NodeID, quorum int) bool
+	// Impaired reports whether a node should lead only if no other can. Its replicas leave the
+	// first round of an election to the others. It must be fast. Default: none is.
+	Impaired func(node quorate.NodeID) bool
+	// Synced is told how long each append of up to 64 KiB took to become durable. It is called
+	// concurrently, and must be fast. It may be nil.
+	Synced func(took time.Duration)
 	// TrailingBytes of the log are kept after a flush, for members that lag, in
 	// sets with several members. Default: 64 MiB.
 	TrailingBytes int

@@ -15,6 +15,10 @@ import (
 // logStandIn is the type of an entry of which only index and term are known; see flushed.
 const logStandIn raft.LogType = math.MaxUint8
 
+// maxSmallAppend is the size up to which the time of an append is mostly that of its sync. The time of a larger
+// one says more about the load than about the disk.
+const maxSmallAppend = 64 << 10
+
 // guardedLog is the raft.LogStore that Raft sees: a log whose first failure
 // stops the replica, and which the parts of the replica follow.
 type guardedLog struct {
@@ -26,6 +30,7 @@ type guardedLog struct {
 	metrics   *metrics
 	roster    *roster
 	pace      *pace
+	synced    func(time.Duration) // HostConfig.Synced
 
 	// bytes counts the data of the commands that were in the log when the
 	// replica opened, and of all stored since.
@@ -101,13 +106,19 @@ func (s *guardedLog) StoreLogs(logs []*raft.Log) error {
 	}
 	s.grown.Store(true)
 	s.appends.Add(1)
-	s.metrics.storeSeconds.Observe(time.Since(start).Seconds())
+	took := time.Since(start)
+	s.metrics.storeSeconds.Observe(took.Seconds())
 	if err := s.roster.stored(logs); err != nil {
 		s.guard.fail(err)
 		return err
 	}
+	size := 0
 	for _, l := range logs {
-		s.bytes.Add(int64(len(l.Data)))
+		size += len(l.Data)
+	}
+	s.bytes.Add(int64(size))
+	if s.synced != nil && size <= maxSmallAppend {
+		s.synced(took)
 	}
 	return nil
 }

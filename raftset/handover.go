@@ -60,7 +60,11 @@ func (g *Group) handOver(ctx context.Context, to quorate.ReplicaID) error {
 		return err
 	}
 	defer release()
-	waiting, cancel := context.WithTimeout(ctx, g.host.cfg.HeartbeatTimeout)
+	timeout := g.host.cfg.HeartbeatTimeout
+	if g.host.isImpaired(g.local.Node) {
+		timeout += g.host.cfg.StallAfter // the entries in flight wait for this node's own disk
+	}
+	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := g.awaitSame(waiting, term, to); err != nil {
 		return err

@@ -296,6 +296,9 @@ func (t *peerTransport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, a
 	if t.promise.forbids(t.group.local, time.Now()) || !t.group.gate.mayElect(math.MaxUint64, last) {
 		return errNoPreVote
 	}
+	if t.group.defersElection(time.Now()) {
+		return errNoPreVote
+	}
 	if err := t.call(id, t.control(t.to(id, askPreVote).preVoteRequest(args)), resp); err != nil {
 		return errNoPreVote
 	}

@@ -1,10 +1,12 @@
 package raftset
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
@@ -65,15 +67,11 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 	case raft.Leader, raft.Shutdown:
 		return timeout // a leader that steps down counts as heard of then
 	}
-	heard := g.pace.lastContact()
-	if heard.Before(g.opened) {
-		heard = g.opened
-	}
 	turn, votes := g.turnToRun()
 	if !votes && g.leader().Replica == 0 {
 		return timeout // a learner only has to forget its leader, since it may be asked for its vote
 	}
-	wait := timeout + time.Duration(turn)*timeout/vigilTurn - now.Sub(heard)
+	wait := timeout + time.Duration(turn)*timeout/vigilTurn - now.Sub(g.leaderHeard())
 	if wait >= 0 {
 		return wait + 1
 	}
@@ -81,18 +79,46 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 	return timeout / vigilAgain
 }
 
+// leaderHeard returns when this replica last heard from a leader, or else when it opened.
+func (g *Group) leaderHeard() time.Time {
+	if heard := g.pace.lastContact(); heard.After(g.opened) {
+		return heard
+	}
+	return g.opened
+}
+
 // turnToRun is this replica's place among the voters of its set, without the one
-// that led last; votes is false when it is none of them.
+// that led last; votes is false when it is none of them. Impaired voters come
+// first, so that they miss their leader when a fit one asks for their vote.
 func (g *Group) turnToRun() (turn int, votes bool) {
 	_, last := g.raft.LeaderWithID()
-	for _, s := range g.roster.latest().servers {
-		switch {
-		case s.suffrage != raft.Voter || s.serverID() == last:
-		case s.Replica == g.local.Replica:
-			return turn, true
-		default:
-			turn++
+	servers := g.roster.latest().servers
+	for _, impaired := range [...]bool{true, false} {
+		for _, s := range servers {
+			switch {
+			case s.suffrage != raft.Voter || s.serverID() == last:
+			case g.host.isImpaired(s.Node) != impaired:
+			case s.Replica == g.local.Replica:
+				return turn, true
+			default:
+				turn++
+			}
 		}
 	}
 	return 0, false
+}
+
+// defersElection reports whether this replica leaves an election to fitter voters (PROTOCOL 49). It
+// does so only in the first round, since it may be the only one with the whole log.
+func (g *Group) defersElection(now time.Time) bool {
+	if !g.host.isImpaired(g.local.Node) || now.Sub(g.leaderHeard()) >= 2*g.host.cfg.HeartbeatTimeout {
+		return false
+	}
+	return slices.ContainsFunc(g.roster.latest().servers, func(s server) bool {
+		return s.suffrage == raft.Voter && !g.host.isImpaired(s.Node)
+	})
+}
+
+func (h *Host) isImpaired(node quorate.NodeID) bool {
+	return h.cfg.Impaired != nil && h.cfg.Impaired(node)
 }
