@@ -7,12 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
 
 // What may be read anywhere is read here, else in this node's zone, else
-// elsewhere; a node that has just not answered comes last.
+// elsewhere. Unfit nodes come later, and one that has just not answered comes last.
 func TestTheNearestReplicaIsAskedFirst(t *testing.T) {
 	r := newRigOf(t, 3)
 	admit := func(id quorate.NodeID, zone string) {
@@ -30,8 +32,10 @@ func TestTheNearestReplicaIsAskedFirst(t *testing.T) {
 		}
 		return set
 	}
+	levels := make(map[quorate.NodeID]fitness.Level)
+	routes := router.New(router.Config{Self: r.node, Fitness: func(node quorate.NodeID) fitness.Level { return levels[node] }})
 	order := func(set *metasvc.ReplicaSet) (nodes []quorate.NodeID) {
-		s := r.router.SearchNearest(r.client.Map(), set)
+		s := routes.SearchNearest(r.client.Map(), set)
 		for node, ok := s.Next(); ok; node, ok = s.Next() {
 			nodes = append(nodes, node)
 		}
@@ -47,8 +51,12 @@ func TestTheNearestReplicaIsAskedFirst(t *testing.T) {
 			t.Errorf("of %v: %v, want %v", tc.members, got, tc.want)
 		}
 	}
-	require.Error(t, r.router.NoAnswer(t.Context(), near, errDown))
+	require.Error(t, routes.NoAnswer(t.Context(), near, errDown))
 	if got := order(of(far, near, r.node)); !slices.Equal(got, []quorate.NodeID{r.node, far, near}) {
 		t.Errorf("with the near one silent: %v", got)
 	}
+	levels[r.node] = fitness.Suspect
+	require.Equal(t, []quorate.NodeID{r.node, far}, order(of(far, r.node)))
+	levels[r.node], levels[far] = fitness.Impaired, fitness.Draining
+	require.Equal(t, []quorate.NodeID{farther, far, r.node, near}, order(of(near, far, farther, r.node)))
 }

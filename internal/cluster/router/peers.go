@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -155,7 +156,7 @@ func (s *Search) Prefer(node quorate.NodeID) {
 
 // SearchLeader searches a set's nodes for its leader. The node that is said to lead
 // comes first, then the members in the map's order. The first of those is the preferred
-// leader.
+// leader, unless it is less fit than another.
 func (r *Router) SearchLeader(set *metasvc.ReplicaSet, hint quorate.NodeID) *Search {
 	s := &Search{}
 	if hint != (quorate.NodeID{}) {
@@ -167,12 +168,13 @@ func (r *Router) SearchLeader(set *metasvc.ReplicaSet, hint quorate.NodeID) *Sea
 	for _, m := range set.Members {
 		s.waiting = append(s.waiting, m.Node)
 	}
+	r.fittestFirst(s.waiting[len(s.waiting)-len(set.Members):])
 	r.suspectsLast(s)
 	return s
 }
 
-// SearchNearest orders a set's nodes by distance: this node, the nodes of its zone, the
-// others.
+// SearchNearest orders a set's nodes by fitness, and then by distance: this node, the
+// nodes of its zone, the others.
 func (r *Router) SearchNearest(m *metasvc.Map, set *metasvc.ReplicaSet) *Search {
 	s := &Search{}
 	var zone, rest []quorate.NodeID
@@ -189,8 +191,16 @@ func (r *Router) SearchNearest(m *metasvc.Map, set *metasvc.ReplicaSet) *Search 
 		}
 	}
 	s.waiting = append(append(s.waiting, zone...), rest...)
+	r.fittestFirst(s.waiting)
 	r.suspectsLast(s)
 	return s
+}
+
+// fittestFirst moves draining and impaired nodes to the end.
+func (r *Router) fittestFirst(nodes []quorate.NodeID) {
+	slices.SortStableFunc(nodes, func(a, b quorate.NodeID) int {
+		return cmp.Compare(r.fitness.Of(a).Settled(), r.fitness.Of(b).Settled())
+	})
 }
 
 // suspectsLast moves nodes to the end that do not answer at the moment, or have no sound route.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 )
 
@@ -22,6 +23,8 @@ type Config struct {
 	Peers Peers
 	// Links knows which other nodes can be reached; nil means all.
 	Links Links
+	// Fitness says which nodes should be asked last; nil means none.
+	Fitness fitness.Levels
 	// Now is the clock of the retention; nil means time.Now.
 	Now func() time.Time
 	// Registerer registers the metrics; nil means that they are not exported.
@@ -35,6 +38,7 @@ type Router struct {
 	self      quorate.NodeID
 	peers     Peers // nil for a node alone
 	links     Links
+	fitness   fitness.Levels
 	hints     peerHints
 	now       func() time.Time
 	forwarded *prometheus.CounterVec
@@ -44,7 +48,7 @@ type Router struct {
 func New(c Config) *Router {
 	set := new(instruments.Set)
 	r := &Router{
-		meta: c.Meta, replicas: c.Replicas, self: c.Self, peers: c.Peers, links: cmp.Or[Links](c.Links, soundLinks{}), now: c.Now,
+		meta: c.Meta, replicas: c.Replicas, self: c.Self, peers: c.Peers, links: cmp.Or[Links](c.Links, soundLinks{}), fitness: c.Fitness, now: c.Now,
 		forwarded: set.CounterVec("quorate_router_forwarded_total",
 			"Requests that were sent to another node, which may lead their set, by method and result; one that fails is sent to the next.", "method", "result"),
 	}
