@@ -29,7 +29,8 @@ func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 	d := &dataPath{results: resultcache.New(plan.ResultCache, registry)}
 	engine := &layer.Engine{Workers: pool, Results: d.results, Logger: n.logger}
 	d.router = router.New(router.Config{
-		Meta: meta, Replicas: n.open, Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, Now: now, Registerer: registry,
+		Meta: meta, Replicas: n.open, Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, Fitness: n.member.fitness.Level,
+		Now: now, Registerer: registry,
 	})
 	d.Writer = writer.New(writer.Config{
 		Router: d.router, Meta: meta, Replicas: n.open, Workers: pool, Now: now, Logger: n.logger, Registerer: registry,

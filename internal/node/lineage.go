@@ -29,7 +29,7 @@ var errMapAbandoned = fmt.Errorf("%w: disks with the metadata went back in time,
 func (m *member) openLineage() (err error) {
 	m.lineage, err = lineage.Open(lineage.Config{
 		Dir: m.settings.DataDir, Self: m.identity.Node, Address: m.spec().Address, Restored: m.settings.Cluster.RestoredDisk,
-		Node: m, Logger: m.logger,
+		Node: m, Fitness: m.fitness, Logger: m.logger,
 	})
 	return err
 }

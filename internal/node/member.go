@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/lineage"
 	"github.com/quorate/quorate/internal/cluster/links"
 	"github.com/quorate/quorate/internal/cluster/metalink"
@@ -60,6 +61,7 @@ type member struct {
 	port      *peer.Port
 	lineage   *lineage.Keeper
 	links     *links.Monitor
+	fitness   *fitness.Monitor
 	greeter   *metalink.Greeter
 	host      *raftset.Host
 }
@@ -68,9 +70,13 @@ type member struct {
 // nodes that answer. A copy ends here, before any replica opens. It returns the metadata
 // nodes that it found on the way.
 func (m *member) meetCluster(ctx context.Context) ([]metalink.MetaNode, error) {
+	if err := m.openFitness(); err != nil {
+		return nil, err
+	}
 	if err := m.openLineage(); err != nil {
 		return nil, err
 	}
+	m.fitness.Start(m.lineage.Crashes()) //nolint:contextcheck // its measurements end with close
 	if err := m.openPort(); err != nil {
 		return nil, fmt.Errorf("port between nodes: %w", err)
 	}
@@ -133,6 +139,8 @@ func (m *member) openHost() (err error) {
 		Node:          m.identity.Node,
 		Messenger:     m.port,
 		MayLead:       m.links.MayLead,
+		Impaired:      m.fitness.IsImpaired,
+		Synced:        m.fitness.Synced,
 		Fetch:         m.disk.fetchManifest,
 		Logger:        m.logger,
 		Registerer:    m.options.Registry,
@@ -314,7 +322,13 @@ func (m *member) close() error {
 		m.links.Close()
 	}
 	if m.lineage != nil {
+		if m.stopsCleanly() {
+			m.lineage.NoteCleanStop()
+		}
 		m.lineage.Close()
+	}
+	if m.fitness != nil {
+		m.fitness.Close()
 	}
 	failure := context.Cause(m.status.failed)
 	errs := []error{failure}

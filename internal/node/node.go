@@ -257,7 +257,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 	own := &reporter{
 		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, links: n.member.links, replicas: n.replicas, open: n.open, series: n.series,
 		archive: n.archive, rules: n.rules, forwarders: n.forwarders, pairs: n.pairs, vitals: n.vitals,
-		reloads: n.reloader.metrics, tokens: n.listeners.access.File(),
+		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(),
 	}
 	return admin.New(admin.Config{
 		Reader: n.data.Reader, MultiTenant: n.settings.MultiTenancy.Enabled,
@@ -284,6 +284,7 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper, pool *workers.Pool) (*li
 		Client:   n.meta.Client,
 		Metadata: n.meta.Group,
 		Peers:    n.member.port,
+		Fitness:  n.member.fitness.Level,
 		Archive:  n.archive.mount,
 		Replicas: n.open,
 		Series:   keeper,

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/links"
 	"github.com/quorate/quorate/internal/cluster/metanode"
@@ -32,6 +33,7 @@ type reporter struct {
 	meta       *metanode.Service
 	host       *raftset.Host
 	links      *links.Monitor
+	fitness    *fitness.Monitor
 	replicas   *lifecycle.Manager
 	open       *replicas.Registry
 	series     *seriesnode.Memory
@@ -53,6 +55,7 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 		Archive: p.archive.report(), DiskHangs: len(p.host.Stalled()) > 0,
 	}
 	r.Links = problems.ReportLinks(p.links.Doubted(), p.links.Matrix().Links()) // in this order, so that no verdict falls between them
+	r.Impaired = p.fitness.Impairments()
 	r.Pairs = p.pairWarnings()
 	r.RuleFiles = problems.RuleFiles(p.rules.files.Status())
 	r.Notifications = p.rules.notifications()

@@ -48,7 +48,7 @@ func (n *Node) relinquish(ctx context.Context) {
 	}
 	if n.meta != nil {
 		if group := n.meta.Group(); group != nil {
-			errs = append(errs, lifecycle.RelinquishLead(ctx, group))
+			errs = append(errs, lifecycle.RelinquishLead(ctx, group, n.member.fitness.Level))
 		}
 	}
 	if err := errors.Join(errs...); err != nil {

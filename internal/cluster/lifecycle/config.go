@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
@@ -84,6 +85,8 @@ type Config struct {
 	// Peers sends requests to the managers of other nodes. Nil means a single node:
 	// nothing is fetched, and sets have one replica.
 	Peers Peers
+	// Fitness says which nodes should not lead. Nil means that all are fit.
+	Fitness fitness.Levels
 	// Archive has the blocks that are missing on the disk. Nil means that there is none.
 	Archive Archive
 	// FetchBytesPerSecond bounds the rate of all fetches together, and of everything

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -38,11 +39,7 @@ func (m *Manager) handoverDueLocked(set *metasvc.ReplicaSet, r *replica, now tim
 		r.prefer.since = time.Time{}
 		return false
 	}
-	preferred := set.Members[0].Replica
-	_, leads := r.group.Leadership()
-	space, known := m.guard.spaceOf(set.Members[0].Node, now)
-	if !leads || indexOf(r.group.Configuration().Voters, preferred) < 0 || !canLead(r.group, preferred, now) ||
-		known && space > metasvc.SpaceAmple {
+	if !m.mayHandBack(r.group, set.Members[0], now) {
 		r.prefer.since = time.Time{}
 		return false
 	}
@@ -50,6 +47,20 @@ func (m *Manager) handoverDueLocked(set *metasvc.ReplicaSet, r *replica, now tim
 		r.prefer.since = now
 	}
 	return r.prefer.ready(now)
+}
+
+// mayHandBack reports whether this replica leads, and nothing speaks against the preferred member.
+func (m *Manager) mayHandBack(g *raftset.Group, preferred metasvc.Member, now time.Time) bool {
+	if _, leads := g.Leadership(); !leads {
+		return false
+	}
+	if space, known := m.guard.spaceOf(preferred.Node, now); known && space > metasvc.SpaceAmple {
+		return false
+	}
+	if m.cfg.Fitness.Of(preferred.Node) != fitness.Fit || m.relief.mustKeep(g, now) {
+		return false
+	}
+	return indexOf(g.Configuration().Voters, preferred.Replica) >= 0 && canLead(g, preferred.Replica, now)
 }
 
 // canLead reports whether a member could take over the leadership: it has caught up, and its links allow it.

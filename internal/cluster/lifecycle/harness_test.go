@@ -23,6 +23,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/layer"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/replicas"
@@ -96,10 +97,11 @@ type rig struct {
 	// reports the judge of seals waits for.
 	port *port
 	// limits and free are the space's, free nil for the system's.
-	limits space.Limits
-	free   func(string) (int64, error)
-	scrub  ScrubLimits
-	live   func(*metasvc.ReplicaSet) []quorate.ReplicaID
+	limits  space.Limits
+	free    func(string) (int64, error)
+	scrub   ScrubLimits
+	live    func(*metasvc.ReplicaSet) []quorate.ReplicaID
+	fitness fitness.Levels
 	// compareEvery is 0 unless the nodes compare their replicas by themselves.
 	compareEvery time.Duration
 
@@ -206,7 +208,7 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 		peers = r.port
 	}
 	r.manager, err = New(Config{
-		Peers: peers, DataDir: r.dir, Node: r.node, Host: r.host, Client: r.client, Replicas: r.open, Flush: r.flush,
+		Peers: peers, Fitness: r.fitness, DataDir: r.dir, Node: r.node, Host: r.host, Client: r.client, Replicas: r.open, Flush: r.flush,
 		Trash: trash.Limits{Keep: time.Hour}, Space: r.limits, Free: r.free, Scrub: r.scrub, CompareEvery: r.compareEvery, Now: r.now.now, Logger: logger, Registerer: r.metrics, moment: at,
 	})
 	if err != nil {

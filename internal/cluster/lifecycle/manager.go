@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 	"github.com/quorate/quorate/tsdbshard/block"
 )
@@ -60,6 +61,7 @@ type Manager struct {
 	strays   *strays
 	findings findings
 	guard    *spaceGuard
+	relief   *relief
 	comparer *comparer
 	server   *server
 	fetcher  *fetcher
@@ -123,8 +125,13 @@ func New(cfg Config) (*Manager, error) {
 	m.comparer = &comparer{every: cfg.CompareEvery, client: cfg.Client, table: m.table, peers: m.peers, wake: m.wake, logger: m.logger, metrics: m.metrics}
 	m.guard = &spaceGuard{
 		space: m.space, table: m.table, metadata: cfg.Metadata, peers: m.peers, logger: m.logger, metrics: m.metrics,
-		notBefore: make(map[setID]time.Time), known: make(map[quorate.NodeID]neighbour),
+		known: make(map[quorate.NodeID]neighbour),
 	}
+	m.relief = &relief{
+		self: cfg.Node, fitness: cfg.Fitness, space: m.space.Level, spaceOf: m.guard.spaceOf, wake: make(signal, 1),
+		led: func() []*raftset.Group { return replicas.led(cfg.Metadata()) }, logger: m.logger, metrics: m.metrics,
+	}
+	m.guard.relief = m.relief
 	m.strays = &strays{dataDir: cfg.DataDir, node: cfg.Node, client: cfg.Client, served: cfg.Replicas, table: m.table, trash: m.trash, logger: m.logger}
 	return m, nil
 }
@@ -139,6 +146,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.trash.Run(ctx) })
 	parts.Go(func() { m.table.restNowAndThen(ctx, m.logger) })
 	parts.Go(func() { m.guard.run(ctx) })
+	parts.Go(func() { m.relief.run(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
 	parts.Go(func() { m.searchExpired(ctx) })
 	parts.Go(func() { m.comparer.run(ctx) })

@@ -220,9 +220,8 @@ func isCaughtUp(g *raftset.Group, replica replicaID, now time.Time) bool {
 // remove removes a member. When it returns nil, the change is committed. A leader that
 // is to be removed first transfers the leadership, and the next leader removes it.
 func (m *Manager) remove(ctx context.Context, r *replica, old replicaID) error {
-	configuration := r.group.Configuration()
 	if old == r.id {
-		to, ok := successor(r.group, configuration, r.id)
+		to, ok := successor(r.group, m.cfg.Fitness)
 		if !ok {
 			return errNotYet
 		}
@@ -235,17 +234,6 @@ func (m *Manager) remove(ctx context.Context, r *replica, old replicaID) error {
 		return fmt.Errorf("remove member %v of set %v: %w", old, r.set, err)
 	}
 	return m.cfg.moment(momentRemoved)
-}
-
-// successor returns a voter that can lead instead of a replica.
-func successor(g *raftset.Group, c raftset.Configuration, but replicaID) (to replicaID, ok bool) {
-	now := time.Now()
-	for _, v := range c.Voters {
-		if v.Replica != but && canLead(g, v.Replica, now) {
-			return v.Replica, true
-		}
-	}
-	return 0, false
 }
 
 // replicaID abbreviates the type of replica IDs.

@@ -172,7 +172,7 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 		return fmt.Errorf("set %v: replica %v is damaged and stays, since only %d of the %d others are ready to go on without it: %w", r.set, r.id, ready, len(voters)-1, damage)
 	}
 	if _, leads := r.group.Leadership(); leads {
-		if to, ok := successor(r.group, r.group.Configuration(), r.id); ok {
+		if to, ok := successor(r.group, m.cfg.Fitness); ok {
 			if err := transfer(ctx, r.group, to); err != nil && !errors.Is(err, errNotYet) {
 				m.logger.Warn("a damaged replica could not hand its lead over", "set", r.set, "err", err)
 			}

@@ -22,6 +22,7 @@ type metrics struct {
 	// refused and reliefs count how this node reacted to a lack of space.
 	refused, reliefs   prometheus.Counter
 	fetched, handovers prometheus.Counter
+	unfitReliefs       prometheus.Counter
 	// fetchedBytes came from other nodes, sentBytes went to them.
 	fetchedBytes, sentBytes prometheus.Counter
 	// damagedReplicas and disagreeing count the findings.
@@ -87,6 +88,8 @@ func newMetrics() *metrics {
 			"Times that another node did not give a replica's file, by reason: unavailable, or damaged when its bytes were not those of the file.", "reason"),
 		handovers: set.Counter("quorate_node_leader_handovers_total",
 			"Sets that this node led and handed over to their preferred leader."),
+		unfitReliefs: set.Counter("quorate_node_fitness_handovers_total",
+			"Leaderships that this node handed over because it is impaired or draining."),
 		refused: set.Counter("quorate_node_space_refusals_total",
 			"Batches that were not proposed because this node's disk, or those of a majority of the set's, are full."),
 		reliefs: set.Counter("quorate_node_space_handovers_total",

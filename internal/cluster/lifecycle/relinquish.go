@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/raftset"
 )
 
@@ -21,37 +23,41 @@ const handoversAtOnce = 16
 //
 // The error joins those of all failed transfers. The context bounds the whole call.
 func (m *Manager) Relinquish(ctx context.Context) error {
-	var (
-		wait sync.WaitGroup
-		mu   sync.Mutex
-		errs []error
-	)
-	turns := make(chan struct{}, handoversAtOnce)
-	for _, g := range m.table.led() {
+	errs := transferEach(ctx, m.table.led(), func(ctx context.Context, g *raftset.Group) error {
+		if err := RelinquishLead(ctx, g, m.cfg.Fitness); err != nil {
+			return fmt.Errorf("hand set %v over: %w", g.Set(), err)
+		}
+		return nil
+	})
+	return errors.Join(errs...)
+}
+
+// transferEach runs a transfer for each group, several at once, and returns their errors by position. It
+// begins none after the context has ended.
+func transferEach(ctx context.Context, groups []*raftset.Group, do func(context.Context, *raftset.Group) error) []error {
+	var running errgroup.Group
+	running.SetLimit(handoversAtOnce)
+	errs := make([]error, len(groups))
+	for i, g := range groups {
 		if ctx.Err() != nil {
 			break
 		}
-		turns <- struct{}{}
-		wait.Go(func() {
-			defer func() { <-turns }()
-			if err := RelinquishLead(ctx, g); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				errs = append(errs, fmt.Errorf("hand set %v over: %w", g.Set(), err))
-			}
+		running.Go(func() error {
+			errs[i] = do(ctx, g)
+			return nil
 		})
 	}
-	wait.Wait()
-	return errors.Join(errs...)
+	_ = running.Wait() // errs has them all
+	return errs
 }
 
 // RelinquishLead transfers the leadership of a group, if this replica leads and a
 // member has caught up.
-func RelinquishLead(ctx context.Context, g *raftset.Group) error {
+func RelinquishLead(ctx context.Context, g *raftset.Group, levels fitness.Levels) error {
 	if _, leads := g.Leadership(); !leads {
 		return nil
 	}
-	to, ok := successor(g, g.Configuration(), g.Replica())
+	to, ok := successor(g, levels)
 	if !ok {
 		return nil
 	}

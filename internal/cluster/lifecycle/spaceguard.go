@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -30,11 +29,9 @@ const (
 	// space. spaceKnown is how long a response is valid.
 	askSpaceEvery = 5 * time.Second
 	spaceKnown    = 3 * askSpaceEvery
-	// relieveAgain is the pause after a failed transfer of the leadership.
-	relieveAgain = 5 * time.Second
 )
 
-// spaceGuard keeps writes and leaderships away from full disks, this node's and those of others.
+// spaceGuard keeps writes away from full disks, this node's and those of others.
 type spaceGuard struct {
 	space    *space.Meter
 	table    *table
@@ -42,8 +39,7 @@ type spaceGuard struct {
 	peers    *peers
 	logger   *slog.Logger
 	metrics  *metrics
-	// notBefore is the end of the pause after a failed transfer. Only run uses it.
-	notBefore map[setID]time.Time
+	relief   *relief
 
 	mu    sync.Mutex // taken after table.mu
 	known map[quorate.NodeID]neighbour
@@ -68,9 +64,8 @@ func (s *spaceGuard) spaceOf(node quorate.NodeID, now time.Time) (level metasvc.
 	return of.space, ok && now.Sub(of.asked) <= spaceKnown
 }
 
-// run measures the free space until the context ends. If space is short, it
-// transfers the leadership of groups that this node should not lead, and makes the node
-// refuse writes that would not fit.
+// run measures the free space until the context ends. If space is short, it makes the
+// node refuse writes that would not fit. It wakes the relief after each measurement.
 func (s *spaceGuard) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -92,8 +87,8 @@ func (s *spaceGuard) run(ctx context.Context) {
 			every := measureEvery
 			if s.space.Level() > metasvc.SpaceAmple {
 				every = measureShortEvery
-				s.handOn(ctx, groups, now)
 			}
+			s.relief.wake.notify()
 			timer.Reset(waiting.ToTick(every))
 		}
 	}
@@ -134,48 +129,6 @@ func (s *spaceGuard) askSpaceOf(ctx context.Context, node quorate.NodeID) {
 // handleSpace returns this node's space level.
 func (s *spaceGuard) handleSpace(context.Context, quorate.NodeID, *emptypb.Empty) (*nodeproto.SpaceResponse, error) {
 	return &nodeproto.SpaceResponse{Space: nodeproto.Space(s.space.Level())}, nil
-}
-
-// better finds a voter that can lead instead of this replica and has more space than
-// this node. The voter must have enough space for writes.
-func (s *spaceGuard) better(g *raftset.Group, now time.Time) (to replicaID, ok bool) {
-	most, own := metasvc.SpaceExhausted, s.space.Level()
-	for _, v := range g.Configuration().Voters {
-		level, known := s.spaceOf(v.Node, now)
-		if v.Node == s.peers.self || !known || level >= own || level >= most || level >= metasvc.SpaceFull || !canLead(g, v.Replica, now) {
-			continue
-		}
-		to, ok, most = v.Replica, true, level
-	}
-	return to, ok
-}
-
-// handOn transfers the leadership of the groups to members that have more space than
-// this node.
-func (s *spaceGuard) handOn(ctx context.Context, groups []*raftset.Group, now time.Time) {
-	for _, g := range groups {
-		if now.Before(s.notBefore[g.Set()]) {
-			continue
-		}
-		to, ok := s.better(g, now)
-		if !ok {
-			continue
-		}
-		err := transfer(ctx, g, to)
-		switch {
-		case ctx.Err() != nil:
-			return
-		case err == nil:
-			delete(s.notBefore, g.Set())
-			s.metrics.reliefs.Inc()
-			s.logger.Info("set handed over for want of space here", "set", g.Set(), "replica", to)
-		default:
-			s.notBefore[g.Set()] = now.Add(relieveAgain)
-			if !errors.Is(err, errNotYet) {
-				s.logger.Warn("set was not handed over for want of space here", "set", g.Set(), "replica", to, "err", err)
-			}
-		}
-	}
 }
 
 // judgeWrites decides for each replica that runs on its log whether it accepts writes.
@@ -223,7 +176,7 @@ func (s *spaceGuard) inadmissible(g *raftset.Group, now time.Time) error {
 	reason := &quorate.Error{Kind: quorate.Unavailable, RetryAfter: refusedRetry, Err: s.space.FullError()}
 	err := fmt.Errorf("set %v takes no writes on node %s: %w", g.Set(), s.peers.self.Name, reason)
 	if _, leads := g.Leadership(); leads && full <= len(voters)/2 {
-		if _, ok := s.better(g, now); ok {
+		if _, ok := s.relief.better(g, now); ok {
 			return replicas.Temporary(err)
 		}
 	}

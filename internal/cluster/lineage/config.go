@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 var (
@@ -34,6 +36,8 @@ type Config struct {
 	Restored bool
 	// Node is what the keeper knows of the rest of the node.
 	Node Node
+	// Fitness is the node's monitor of fitness.
+	Fitness Fitness
 	// Logger receives the log.
 	Logger *slog.Logger
 }
@@ -60,6 +64,16 @@ type Node interface {
 	Doubt(rewound quorate.NodeID) error
 	// Fail ends the node. The reason wraps ErrCopy or ErrRewound, or is a RemovedError.
 	Fail(reason error)
+}
+
+// Fitness uses the ticks as a probe of the disk, and the greetings to reach all nodes (PROTOCOL 49).
+// *fitness.Monitor implements it.
+type Fitness interface {
+	// Synced is told how long a tick took to become durable.
+	Synced(took time.Duration)
+	// Message goes into each greeting. Learn gets that of each admitted process, which may be nil.
+	Message() *nodeproto.Fitness
+	Learn(from quorate.NodeID, f *nodeproto.Fitness)
 }
 
 // Port is what a Keeper needs of the port between nodes. *peer.Port implements it.

@@ -54,7 +54,7 @@ func (k *Keeper) greeting(v verdict) *nodeproto.Greeting {
 	defer k.mu.RUnlock()
 	return &nodeproto.Greeting{
 		Node: nodeproto.OfNode(k.cfg.Self), Process: k.process, Lineage: k.own, Restored: k.cfg.Restored, Abandoned: k.abandoned,
-		Verdict: v.kind, Judged: v.process, Reason: v.reason, LostRun: v.lostRun,
+		Verdict: v.kind, Judged: v.process, Reason: v.reason, LostRun: v.lostRun, Fitness: k.cfg.Fitness.Message(),
 	}
 }
 

@@ -29,6 +29,7 @@ type process struct {
 	dir     string
 	address string
 	join    []string
+	fitness fakeFitness
 
 	// world.mu guards the rest.
 	zone    int  // processes of different zones do not reach each other
@@ -70,7 +71,7 @@ func restored(_ *process, cfg *Config) { cfg.Restored = true }
 func (w *world) start(name, dir, address string, options ...option) *process {
 	w.t.Helper()
 	p := &process{world: w, id: quorate.NodeID{Name: name, Incarnation: quorate.Incarnation{1}}, dir: dir, address: address}
-	cfg := Config{Dir: dir, Self: p.id, Address: address, Node: p, Logger: slog.New(slog.DiscardHandler)}
+	cfg := Config{Dir: dir, Self: p.id, Address: address, Node: p, Fitness: &p.fitness, Logger: slog.New(slog.DiscardHandler)}
 	for _, o := range options {
 		o(p, &cfg)
 	}

@@ -33,6 +33,7 @@ const (
 type Keeper struct {
 	cfg     Config
 	process uint64
+	crashes crashRecord
 	// file and port are set by Start, before started.
 	file *durable.Twin
 	port Port
@@ -91,6 +92,7 @@ func Open(cfg Config) (*Keeper, error) {
 		cfg: cfg, process: binary.LittleEndian.Uint64(random[:]) | 1,
 		own: f.GetOwn(), abandoned: f.GetAbandoned(), peers: make(map[quorate.NodeID]*peer),
 	}
+	k.crashes.load(f, time.Now())
 	for _, seen := range f.GetSightings() {
 		if id, err := seen.GetNode().Node(); err == nil {
 			k.peers[id] = &peer{seen: seen}
@@ -174,9 +176,7 @@ func (k *Keeper) run(failure error) {
 		}
 		nodes, missing := k.roster()
 		if k.running.Err() != nil {
-			if len(nodes) > 0 {
-				_ = k.tick() // for the last sightings; without them, the stop is like a crash
-			}
+			_ = k.tick() // for the last sightings and the clean stop; without them, the stop is like a crash
 			return
 		}
 		if len(nodes) == 0 && failure == nil {
@@ -230,9 +230,11 @@ func (k *Keeper) tick() error {
 	} else {
 		own = begin(own, k.process, k.cfg.Address, k.cfg.Restored)
 	}
+	began := time.Now()
 	if err := k.saveLocked(own, 0); err != nil {
 		return err
 	}
+	k.cfg.Fitness.Synced(time.Since(began))
 	k.appends = appends
 	return nil
 }
@@ -251,6 +253,7 @@ func (k *Keeper) saveLocked(own *nodeproto.Lineage, abandon uint64) error {
 	if abandon != 0 {
 		f.Abandoned = latest(append(slices.Clone(f.GetAbandoned()), abandon))
 	}
+	k.crashes.save(f)
 	data, err := encodeFile(f)
 	if err == nil {
 		err = k.file.Write(data)

@@ -74,6 +74,7 @@ func (k *Keeper) receive(ctx context.Context, id quorate.NodeID, g *nodeproto.Gr
 			return verdict{kind: nodeproto.Greeting_WAIT, process: v.process, reason: err.Error()}, err
 		}
 	}
+	k.cfg.Fitness.Learn(id, g.GetFitness())
 	k.admit(id, p, g, known)
 	return v, nil
 }

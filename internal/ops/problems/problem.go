@@ -138,6 +138,7 @@ func Find(p Picture) (list []Problem, short int) {
 	if p.Leader == (quorate.NodeID{}) || p.Beats == nil {
 		f.withoutMetadata()
 		f.links()
+		f.impairments()
 		return sorted(f.list), f.short
 	}
 	if origin := p.Map.Cluster.Origin; p.Map.Cluster.Placing() { // its sets have no members yet
@@ -150,6 +151,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.broken = f.brokenReplicas()
 	f.nodes()
 	f.links()
+	f.impairments()
 	f.sets()
 	f.disagreements()
 	f.few()

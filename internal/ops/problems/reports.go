@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -20,6 +21,8 @@ type Report struct {
 	Starting string `json:"starting,omitempty"`
 	// Links is what it knows about links between nodes.
 	Links LinkReport `json:"links,omitzero"`
+	// Impaired has the verdicts that it knows, by the text of the nodes' IDs. All nodes know them, so they are not sent.
+	Impaired map[string]fitness.Verdict `json:"-"`
 	// Forwarders are those of the node that send nothing, and why.
 	Forwarders map[metasvc.ForwarderID]string `json:"forwarders,omitempty"`
 	// Dropped is what forwarders of the node have given up lately.

@@ -1,0 +1,173 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
+)
+
+const (
+	// relieveAgain is the pause after a failed transfer of the leadership.
+	relieveAgain = 5 * time.Second
+	// reliefTimeout bounds a transfer. It may have to wait for two syncs of a very slow disk.
+	reliefTimeout = 10 * time.Second
+)
+
+// handicap is the worst reason why a node should not lead. Space and fitness share this one order, so
+// that two nodes never pass a leadership back and forth for different reasons.
+type handicap uint8
+
+const (
+	noHandicap handicap = iota
+	handicapDraining
+	handicapLowSpace
+	handicapImpaired
+	handicapFull
+)
+
+func handicapOf(level fitness.Level, space metasvc.Space) handicap {
+	switch {
+	case space >= metasvc.SpaceFull:
+		return handicapFull
+	case level == fitness.Impaired:
+		return handicapImpaired
+	case space > metasvc.SpaceAmple:
+		return handicapLowSpace
+	case level == fitness.Draining:
+		return handicapDraining
+	}
+	return noHandicap
+}
+
+// relief transfers the leadership of sets and of the metadata from this node to nodes with a lesser
+// handicap (PROTOCOL 49).
+type relief struct {
+	self    quorate.NodeID
+	fitness fitness.Levels
+	// space returns this node's level, and spaceOf that of another.
+	space   func() metasvc.Space
+	spaceOf func(quorate.NodeID, time.Time) (level metasvc.Space, known bool)
+	// led returns the groups that this node leads.
+	led     func() []*raftset.Group
+	wake    signal
+	logger  *slog.Logger
+	metrics *metrics
+}
+
+func (r *relief) own() handicap { return handicapOf(r.fitness.Of(r.self), r.space()) }
+
+// run works until the context ends.
+func (r *relief) run(ctx context.Context) {
+	failedAt := make(map[setID]time.Time)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.wake:
+		}
+		if r.own() == noHandicap {
+			continue
+		}
+		maps.DeleteFunc(failedAt, func(_ setID, at time.Time) bool { return time.Since(at) >= relieveAgain })
+		groups := slices.DeleteFunc(r.led(), func(g *raftset.Group) bool { return !failedAt[g.Set()].IsZero() })
+		for i, err := range transferEach(ctx, groups, r.handOn) {
+			if err == nil || ctx.Err() != nil {
+				continue
+			}
+			failedAt[groups[i].Set()] = time.Now()
+			if !errors.Is(err, errNotYet) {
+				r.logger.Warn("set was not handed over to a better node", "set", groups[i].Set(), "err", err)
+			}
+		}
+	}
+}
+
+// handOn transfers the leadership of a group, if there is a better voter.
+func (r *relief) handOn(ctx context.Context, g *raftset.Group) error {
+	reason := r.own()
+	to, ok := r.better(g, time.Now())
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reliefTimeout)
+	defer cancel()
+	if err := g.TransferLeadership(ctx, to); err != nil {
+		return elsewhere(err)
+	}
+	if reason == handicapLowSpace || reason == handicapFull {
+		r.metrics.reliefs.Inc()
+		r.logger.Info("set handed over for want of space here", "set", g.Set(), "replica", to)
+	} else {
+		r.metrics.unfitReliefs.Inc()
+		r.logger.Info("set handed over because this node is impaired or draining", "set", g.Set(), "replica", to)
+	}
+	return nil
+}
+
+// better returns the voter with the least handicap that can lead, if that is less than this node's.
+func (r *relief) better(g *raftset.Group, now time.Time) (to replicaID, ok bool) {
+	if r.mustKeep(g, now) {
+		return 0, false
+	}
+	best := r.own()
+	for _, v := range successors(g, now) {
+		space, known := r.spaceOf(v.Node, now)
+		if !known {
+			space = r.space() // so that it is no reason for a transfer
+		}
+		if h := handicapOf(r.fitness.Of(v.Node), space); h < best {
+			to, best = v.Replica, h
+		}
+	}
+	return to, to != 0
+}
+
+// mustKeep reports whether this node is impaired, and its group has no majority without impaired nodes. Every
+// commit then waits for one of them, whoever leads. And a vote on a slow disk can take longer than an
+// election, so a transfer could leave the group without any leader.
+func (r *relief) mustKeep(g *raftset.Group, now time.Time) bool {
+	if r.own() != handicapImpaired {
+		return false
+	}
+	voters, sound := g.Configuration().Voters, 0
+	for _, v := range voters {
+		_, contact, known := g.Lag(v.Replica)
+		if known && now.Sub(contact) <= inContact && r.fitness.Of(v.Node) != fitness.Impaired {
+			sound++
+		}
+	}
+	return sound <= len(voters)/2
+}
+
+// successors returns the other voters that could take over the leadership. Their order depends on the
+// set, so that the sets of one node go to several.
+func successors(g *raftset.Group, now time.Time) (able []raftset.Member) {
+	for _, v := range g.Configuration().Voters {
+		if v.Replica != g.Replica() && canLead(g, v.Replica, now) {
+			able = append(able, v)
+		}
+	}
+	if len(able) == 0 {
+		return nil
+	}
+	first := uint64(g.Set()) % uint64(len(able))
+	return slices.Concat(able[first:], able[:first])
+}
+
+// successor returns the fittest voter that can lead instead of this replica.
+func successor(g *raftset.Group, levels fitness.Levels) (to replicaID, ok bool) {
+	able := successors(g, time.Now())
+	if len(able) == 0 {
+		return 0, false
+	}
+	return slices.MinFunc(able, func(a, b raftset.Member) int { return cmp.Compare(levels.Of(a.Node), levels.Of(b.Node)) }).Replica, true
+}

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// openFitness makes the monitor of the nodes' fitness, which does not measure yet.
+func (m *member) openFitness() (err error) {
+	m.fitness, err = fitness.New(fitness.Config{
+		Self: m.identity.Node, StoresSamples: m.spec().Roles&metasvc.RoleData != 0, Draining: m.isDraining,
+		Logger: m.logger, Registerer: m.options.Registry,
+	})
+	return err
+}
+
+// isDraining reports whether the node's map has a node as draining.
+func (m *member) isDraining(id quorate.NodeID) bool {
+	meta := m.metaOf.Load()
+	if meta == nil {
+		return false
+	}
+	n := meta.Client.Map().Node(id)
+	return n != nil && n.State == metasvc.NodeDraining
+}
+
+// stopsCleanly reports whether the node stops on purpose. An end after a failure counts as a crash.
+func (m *member) stopsCleanly() bool {
+	failure := context.Cause(m.status.failed)
+	return failure == nil || errors.Is(failure, ErrRestart)
+}
