@@ -99,6 +99,26 @@ groups:
       description: "The cluster has not heard from {{ $labels.node }} for {{ $value | humanizeDuration }}."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodesilent
 
+  - alert: QuorateNodeImpaired
+    # A node that stalls misses some scrapes.
+    expr: max_over_time(quorate_node_impaired{cause!="crash_loop"}[3m]) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A node is much slower than its peers.
+      description: "{{ $labels.instance }} is impaired: {{ $labels.cause }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodeimpaired
+
+  - alert: QuorateNodeCrashLooping
+    # The node counts its crashes itself, so one scrape between two of them is enough.
+    expr: last_over_time(quorate_node_recent_crashes[15m]) >= 3
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: A node keeps crashing.
+      description: "{{ $labels.instance }} has crashed at least {{ $value }} times within an hour."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodecrashlooping
+
   - alert: QuorateLinkBroken
     # The links to a node that is down are broken too.
     expr: quorate_peer_broken_links > 0 unless on (cluster) quorate_meta_node_silence_seconds > 10

@@ -206,6 +206,38 @@ tests:
         summary: A node is gone.
         description: "The cluster has not heard from node-2 for 11m 0s."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodesilent
+# Node a stalls and misses scrapes. The disk of b is slow for a few minutes.
+- name: QuorateNodeImpaired
+  interval: 1m
+  input_series:
+  - {series: 'quorate_node_impaired{instance="a", cause="stalls"}', values: '1x4 stale _ 1x4'}
+  - {series: 'quorate_node_impaired{instance="b", cause="slow_disk"}', values: '1x4 0x6'}
+  - {series: 'quorate_node_impaired{instance="c", cause="crash_loop"}', values: '1x11'}
+  alert_rule_test:
+  - alertname: QuorateNodeImpaired
+    eval_time: 11m
+    exp_alerts:
+    - exp_labels: {instance: a, cause: stalls, severity: warning}
+      exp_annotations:
+        summary: A node is much slower than its peers.
+        description: "a is impaired: stalls."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodeimpaired
+# Node a is down at most scrapes. b has crashed twice, and c was repaired and restarted.
+- name: QuorateNodeCrashLooping
+  interval: 1m
+  input_series:
+  - {series: 'quorate_node_recent_crashes{instance="a"}', values: '0 stale _ 5 stale'}
+  - {series: 'quorate_node_recent_crashes{instance="b"}', values: '0 1 2x6'}
+  - {series: 'quorate_node_recent_crashes{instance="c"}', values: '4x5 0x2'}
+  alert_rule_test:
+  - alertname: QuorateNodeCrashLooping
+    eval_time: 8m
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: A node keeps crashing.
+        description: "a has crashed at least 5 times within an hour."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodecrashlooping
 # A firewall is in the way in one cluster. In the other one, a node is down.
 - name: QuorateLinkBroken
   interval: 1m

@@ -29,6 +29,14 @@ func nodes() board {
 			perNode("Background check", "Bps", "Files that are read to find damage, up to storage.scrub_bytes_per_second. It pauses when all files have been read.",
 				`sum by (instance) (rate(quorate_node_scrubbed_bytes_total{$nodes}[$__rate_interval]))`),
 		}},
+		{"Fitness", []panel{
+			graph("Impaired nodes", "short", "1 while a node is much slower than its peers or keeps crashing, and leaves leadership to them. Normal is 0.",
+				query{"{{instance}}: {{cause}}", `max by (instance, cause) (quorate_node_impaired{$nodes})`}),
+			perNode("Time of a sync", "s", "Typical time of a small durable write. A node is impaired from 20 ms on, if that is four times as long as on its peers.",
+				`max by (instance) (quorate_node_sync_seconds{$nodes})`),
+			perNode("Stalls", "s", "Typical lateness of a timer. Normal is below 2 ms. It rises if the process is busy, throttled or paused.",
+				`max by (instance) (quorate_node_stall_seconds{$nodes})`),
+		}},
 		{"Network", []panel{
 			perNode("Connections of clients", "short", "Open connections to the HTTP listeners. Half of the files that the process may open are for them.",
 				`sum by (instance) (quorate_http_connections{$nodes})`),
