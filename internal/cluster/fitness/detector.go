@@ -102,14 +102,18 @@ func (d *detector) observe(now time.Time, s sample, peers []figures) figures {
 func (d *detector) compare(now time.Time, syncs, timers summary, peers figures) {
 	syncLimit, lateLimit := max(minSlow, slowRatio*peers.sync), max(minSlow, slowRatio*peers.late)
 	d.suspect = syncs.latest >= syncLimit || timers.latest >= lateLimit
-	if now.Before(d.slowUntil) { // hysteresis, for a node near a limit
-		syncLimit, lateLimit = syncLimit/2, lateLimit/2
-	}
-	switch {
-	case timers.sustained >= lateLimit: // first, because stalls prolong syncs too
-		d.found(now, Verdict{Cause: Stalls, Own: timers.typical, Peers: peers.late}, stallHold)
+	disk := Verdict{Cause: SlowDisk, Own: syncs.typical, Peers: peers.sync}
+	stalls := Verdict{Cause: Stalls, Own: timers.typical, Peers: peers.late}
+	// A cause stays down to half its limit, so that neither the verdict nor its cause flaps.
+	switch current := d.verdict(now).Cause; {
+	case current == SlowDisk && syncs.sustained >= syncLimit/2:
+		d.found(now, disk, diskHold)
+	case current == Stalls && timers.sustained >= lateLimit/2:
+		d.found(now, stalls, stallHold)
+	case timers.sustained >= lateLimit: // before the disk, because stalls prolong syncs too
+		d.found(now, stalls, stallHold)
 	case syncs.sustained >= syncLimit:
-		d.found(now, Verdict{Cause: SlowDisk, Own: syncs.typical, Peers: peers.sync}, diskHold)
+		d.found(now, disk, diskHold)
 	}
 }
 

@@ -75,6 +75,7 @@ func TestProtocol49OnlyANodeThatStaysMuchSlowerThanItsPeersIsImpaired(t *testing
 		{"slower, but below the floor", among(always(sample{sync: 19 * ms})), nil},
 		{"back just below the floor", among(always(sample{sync: 15 * ms}).except(0, 60, slow)), []string{"30 slow_disk"}},
 		{"starved", among(during(100, 300, starved)), []string{"130 stalls", "428 none"}},
+		{"slow disk, and at times stalls too", among(always(slow).except(100, 200, sample{sync: time.Second, late: 30 * ms})), []string{"30 slow_disk"}},
 		{"one long pause", among(during(100, 101, sample{sync: time.Minute, late: time.Minute})), nil},
 		{"all load enters here", among(always(loaded)), nil},
 		{"on a machine that its peers load", []behavior{always(sample{late: 40 * ms}), always(loaded), always(loaded)}, nil},
