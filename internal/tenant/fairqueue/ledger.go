@@ -69,17 +69,21 @@ func (l *Ledger) sweep(now time.Time) {
 }
 
 // Begin gives a tenant a turn.
-func (l *Ledger) Begin(a *Account, now time.Time) {
+func (l *Ledger) Begin(a *Account, now time.Time) { l.begin(a, 1, now) }
+
+func (l *Ledger) begin(a *Account, turns int, now time.Time) {
 	a.settle(now)
 	l.floor = max(l.floor, a.used)
-	a.used += perTurn / a.weight
-	a.turns++
+	a.used += perTurn * float64(turns) / a.weight
+	a.turns += turns
 }
 
 // End ends a turn.
-func (l *Ledger) End(a *Account, now time.Time) {
+func (l *Ledger) End(a *Account, now time.Time) { a.end(1, now) }
+
+func (a *Account) end(turns int, now time.Time) {
 	a.settle(now)
-	a.turns--
+	a.turns -= turns
 }
 
 // Wait changes the number of requests that wait for a turn.

@@ -1,5 +1,5 @@
 // Package fairqueue is a weighted fair queue. It shares the slots of a scarce resource between
-// tenants, so that one with many requests does not delay the others. A turn is one use of a slot.
+// tenants, so that one with many requests does not delay the others. A turn is one use of a slot, or of several.
 package fairqueue
 
 import (
@@ -30,12 +30,16 @@ type Tenant struct {
 	Most int
 	// Weight is the tenant's part beside others that wait. 0 means 1.
 	Weight float64
+	// Slots is the number of turns as which the request counts. 0 means 1. It starts while one is free,
+	// so small requests cannot starve a large one, and a limit is exceeded by less than one request.
+	Slots int
 }
 
 type waiter struct {
-	of   *Account
-	most int
-	turn chan struct{} // closed when the waiter has its turn
+	of    *Account
+	most  int
+	slots int
+	turn  chan struct{} // closed when the waiter has its turn
 }
 
 // NewQueue returns a queue for a number of turns.
@@ -62,6 +66,7 @@ func (q *Queue) Waiting() int {
 type Turn struct {
 	queue *Queue
 	of    *Account
+	slots int
 }
 
 // Try takes a turn if one is free for the tenant.
@@ -73,19 +78,20 @@ func (q *Queue) Try(t Tenant) (turn Turn, ok bool) {
 	if q.taken >= q.most || !mayTake(of, t.Most) {
 		return Turn{}, false
 	}
-	q.begin(of, now)
-	return Turn{q, of}, true
+	turn = Turn{q, of, max(t.Slots, 1)}
+	q.begin(of, turn.slots, now)
+	return turn, true
 }
 
 // Take waits for a turn. It returns the context's error if that ends first.
 func (q *Queue) Take(ctx context.Context, t Tenant) (Turn, error) {
 	q.mu.Lock()
-	w := &waiter{of: q.ledger.Of(t.Name, t.Weight, time.Now()), most: t.Most, turn: make(chan struct{})}
+	w := &waiter{of: q.ledger.Of(t.Name, t.Weight, time.Now()), most: t.Most, slots: max(t.Slots, 1), turn: make(chan struct{})}
 	w.of.Wait(1)
 	q.waiting = append(q.waiting, w)
 	q.admit()
 	q.mu.Unlock()
-	turn := Turn{q, w.of}
+	turn := Turn{q, w.of, w.slots}
 	if waiting.On(ctx, w.turn) == nil {
 		return turn, nil
 	}
@@ -106,14 +112,14 @@ func (q *Queue) Take(ctx context.Context, t Tenant) (Turn, error) {
 func (t Turn) End() {
 	t.queue.mu.Lock()
 	defer t.queue.mu.Unlock()
-	t.queue.taken--
-	t.queue.ledger.End(t.of, time.Now())
+	t.queue.taken -= t.slots
+	t.of.end(t.slots, time.Now())
 	t.queue.admit()
 }
 
-func (q *Queue) begin(of *Account, now time.Time) {
-	q.taken++
-	q.ledger.Begin(of, now)
+func (q *Queue) begin(of *Account, slots int, now time.Time) {
+	q.taken += slots
+	q.ledger.begin(of, slots, now)
 }
 
 // admit gives free turns to those who wait.
@@ -134,7 +140,7 @@ func (q *Queue) admit() {
 		w := q.waiting[next]
 		q.waiting = slices.Delete(q.waiting, next, next+1)
 		w.of.Wait(-1)
-		q.begin(w.of, now)
+		q.begin(w.of, w.slots, now)
 		close(w.turn)
 	}
 }

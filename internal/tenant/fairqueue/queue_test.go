@@ -200,3 +200,18 @@ func BenchmarkTry(b *testing.B) {
 		}
 	})
 }
+
+func TestARequestMayTakeSeveralSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := ask(t, 10)
+		a.ask(t.Context(), Tenant{Name: "small", Slots: 2})
+		small := a.expect("small")
+		a.ask(t.Context(), Tenant{Name: "large", Slots: 10})
+		large := a.expect("large")
+		a.ask(t.Context(), Tenant{Name: "next"})
+		small.End()
+		a.expect("nobody")
+		large.End()
+		a.expect("next")
+	})
+}
