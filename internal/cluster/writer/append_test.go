@@ -3,10 +3,12 @@ package writer
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -134,6 +136,21 @@ func TestProtocol22BatchesHaveNoCheckValueBeforeItsFormat(t *testing.T) {
 		require.NoError(t, b.Decode(slices.Concat(q.buckets[0].chains...)[0].encoded))
 		require.Equal(t, format == wire.RefCheckFormat, b.Checked)
 	}
+}
+
+func TestAPooledRequestKeepsNoOutgrownLabels(t *testing.T) {
+	r := newRig(t)
+	q := new(request)
+	in := scrape(2000, at(0))
+	in.Labels = numbered(strings.Repeat("x", 200))
+	q.begin(r.Writer, r.tenant, in)
+	q.store(t.Context())
+	require.Equal(t, 2000, q.result.Floats)
+	first := weak.Make(&q.canonical[0][0])
+	q.release()
+	runtime.GC()
+	require.Nil(t, first.Value())
+	runtime.KeepAlive(q)
 }
 
 func TestTheMemoryOfALargeRequestIsBounded(t *testing.T) {

@@ -2,6 +2,7 @@ package writer
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/routecache"
@@ -19,6 +20,9 @@ const (
 	// raftset's limit of 16 MiB.
 	maxPartBytes = 512 << 10
 )
+
+// usualLabelBytes is more than the labels of nearly any series take.
+const usualLabelBytes = 4 << 10
 
 // request is one call of Append. One goroutine uses it, except that several send its
 // parts. Later calls reuse its memory.
@@ -142,9 +146,21 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 // release drops references, so that a pooled request does not keep memory alive.
 func (q *request) release() {
 	q.recycle()
+	for _, p := range q.freeParts {
+		p.dropLabels()
+	}
 	q.writer, q.cache, q.in, q.m = nil, nil, nil, nil
 	q.pending, q.full, q.failure, q.refused = pending{}, nil, nil, refusals{}
 	clear(q.canonical)
+}
+
+// dropLabels forgets the labels that the part has defined. They may lie in arenas that the request has outgrown,
+// and in the pool, the part would keep all of those alive.
+func (p *part) dropLabels() {
+	all := p.batch.Definitions[:cap(p.batch.Definitions)]
+	for i := 0; i < len(all) && all[i] != nil; i++ {
+		all[i] = nil
+	}
 }
 
 // recycle returns all parts to the free list.
@@ -172,6 +188,10 @@ func (q *request) labels(series int32) (canonical []byte, ok bool) {
 		return q.canonical[series], true
 	}
 	start := len(q.arena)
+	if cap(q.arena)-start < usualLabelBytes {
+		// append grows by a quarter, so the outgrown arenas would take four times the labels.
+		q.arena = slices.Grow(q.arena, max(min(start, turnBytes-start), 0)+usualLabelBytes)
+	}
 	grown, err := q.in.Labels.CanonicalLabels(q.arena, int(series))
 	if err != nil {
 		q.skip[series] = true
