@@ -64,9 +64,14 @@ func (l *lease) take(n int64) bool {
 	if l.budget.beyond.Load() != whole && !l.budget.beyond.CompareAndSwap(nil, whole) {
 		return false
 	}
+	l.force(n)
+	return true
+}
+
+// force takes n more, whether it fits or not.
+func (l *lease) force(n int64) {
 	l.budget.used.Add(n)
 	l.note(n)
-	return true
 }
 
 // reserve is take with the error for the sender.
@@ -122,6 +127,7 @@ type holdings struct {
 
 type holding struct {
 	bytes, slots atomic.Int64
+	waiting      [classes]atomic.Int64
 	requests     int
 }
 

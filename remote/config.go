@@ -63,11 +63,15 @@ type Config struct {
 	// MaxInflightBytes is the maximum memory of all requests in progress: their bodies,
 	// the parsed data of one part each, and the copies of new series' labels in log
 	// entries; 0 means 512 MiB. A request that does not fit gets a 503, except that one
-	// at a time may exceed the limit.
+	// at a time may exceed the limit. Well before that, requests wait for up to 4 s, and those
+	// with current samples go first.
 	MaxInflightBytes int64
 	// SpareBytes returns by how much the memory for requests is now above MaxInflightBytes.
 	// nil means that it is constant.
 	SpareBytes func() int64
+	// FlushesLag reports that samples arrive faster than they are flushed, and fill the memory. Requests
+	// without current samples wait meanwhile. It is called for each request. nil means never.
+	FlushesLag func() bool
 	// CacheBytes is roughly the maximum memory for remembering stored metadata, and what tenants'
 	// rules say about series; 0 means 128 MiB. WithConfig does not change it.
 	CacheBytes int64
@@ -149,6 +153,8 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
+const defaultMaxConcurrent = 512
+
 func (c Config) withDefaults() Config {
 	c.Limits.MaxLabels = cmp.Or(c.Limits.MaxLabels, 128)
 	c.Limits.MaxNameBytes = cmp.Or(c.Limits.MaxNameBytes, 1024)
@@ -159,13 +165,16 @@ func (c Config) withDefaults() Config {
 	c.MaxHistogramBytes = cmp.Or(c.MaxHistogramBytes, 256<<10)
 	c.MaxInflightBytes = cmp.Or(c.MaxInflightBytes, 512<<20)
 	c.CacheBytes = cmp.Or(c.CacheBytes, 128<<20)
-	c.MaxConcurrent = cmp.Or(c.MaxConcurrent, 512)
+	c.MaxConcurrent = cmp.Or(c.MaxConcurrent, defaultMaxConcurrent)
 	c.BodyTimeout = cmp.Or(c.BodyTimeout, 30*time.Second)
 	c.AppendTimeout = cmp.Or(c.AppendTimeout, 25*time.Second)
 	c.RetryAfter = cmp.Or(c.RetryAfter, time.Second)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.FlushesLag == nil {
+		c.FlushesLag = func() bool { return false }
 	}
 	return c
 }

@@ -63,8 +63,9 @@ type Handler struct {
 	// parsing limits the requests that are decompressed and parsed at the same time. Each
 	// processor has enough of them, and the others wait by tenant.
 	parsing *fairqueue.Queue
+	queues  *queues
 
-	buffers sync.Pool // of *buffers
+	buffers bufferPools
 	parsed  sync.Pool // of *request
 	zstd    zstdDecoders
 
@@ -72,9 +73,6 @@ type Handler struct {
 	// logged.
 	nextLog atomic.Int64
 }
-
-// buffers holds the bytes of one request: as sent, and decompressed.
-type buffers struct{ packed, body []byte }
 
 // logEvery is the minimum time between logged refusals, because a sender with invalid
 // data keeps sending it.
@@ -91,7 +89,7 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 		hasher: newHasher(),
 		rates:  config.Rates,
 		bytes:  budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
-		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)),
+		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)), queues: newQueues(),
 	}
 	h.configure(config)
 	forMetadata := h.config.CacheBytes / 8
@@ -101,7 +99,7 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 		h.rates = limits.NewRates(h.config.Now)
 	}
 	var err error
-	if h.metrics, err = newMetrics(config.Registerer, &h.bytes, &h.requests); err != nil {
+	if h.metrics, err = newMetrics(config.Registerer, &h.bytes, &h.requests, h.queues); err != nil {
 		return nil, err
 	}
 	return h, nil
@@ -118,7 +116,7 @@ func (h *Handler) WithConfig(config Config) (*Handler, error) {
 		appender: h.appender, tenants: h.tenants,
 		hasher: h.hasher, metadata: h.metadata, rates: h.rates, facts: h.facts,
 		bytes: budget{usage: h.bytes.usage}, requests: budget{usage: h.requests.usage}, holdings: h.holdings,
-		parsing: h.parsing, metrics: h.metrics,
+		parsing: h.parsing, queues: h.queues, metrics: h.metrics,
 	}
 	next.configure(config)
 	if next.config.Limits != h.config.Limits {
@@ -133,7 +131,6 @@ func (h *Handler) configure(config Config) {
 	h.config = config.withDefaults()
 	h.bytes.limit, h.requests.limit = h.config.MaxInflightBytes, int64(h.config.MaxConcurrent)
 	h.bytes.spare = h.config.SpareBytes
-	h.buffers.New = func() any { return new(buffers) }
 	h.parsed.New = func() any {
 		return &request{hasher: h.hasher, limits: h.config.Limits, maxHistogramBytes: h.config.MaxHistogramBytes}
 	}
@@ -204,21 +201,29 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 		}
 	}
 	held, slot := h.leaseFor(r.Context()), lease{budget: &h.requests}
+	var tenant *holding
 	if h.config.Tenancy.Enabled {
-		tenant := h.holdings.enter(name)
+		tenant = h.holdings.enter(name)
 		defer h.holdings.leave(name)
 		held.tenant, slot.tenant = &tenant.bytes, &tenant.slots
 	}
+	admission := h.newAdmission(name, options, tenant)
+	defer admission.end() // last, so that the next request finds the memory free
 	defer held.release()
-	buf := h.buffers.Get().(*buffers)
-	defer h.putBuffers(buf)
+	buf := h.buffers.begin()
+	defer buf.release()
 	if err := h.receive(w, r, buf, &held); err != nil {
 		if kindOf(err) != quorate.TooLarge { // a sender whose connection broke sends the request again
 			return outcome{version: v, err: err}
 		}
 		return unread(1, err)
 	}
+	parsing, err := h.admit(ctx, &admission, v, buf, &held)
+	if err != nil {
+		return unread(1, err)
+	}
 	if !slot.takeWithin(1) {
+		parsing.End()
 		return outcome{version: v, err: h.errNoSlot()}
 	}
 	defer slot.release()
@@ -232,7 +237,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
 		options = withoutPairs(options)
 	}
-	if err := h.open(r.Context(), name, options, buf, q); err != nil {
+	if err := h.parse(parsing, q, buf.body.bytes, options); err != nil {
 		return unread(1, err)
 	}
 	o := h.conclude(r.Context(), name, q)
@@ -273,43 +278,64 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request, buf *buffers, 
 	// any case.
 	_ = control.SetReadDeadline(time.Now().Add(h.config.BodyTimeout))
 	var err error
-	if buf.packed, err = readBody(buf.packed[:0], r, h.config.MaxWireBytes, held); err != nil {
+	if buf.packed.bytes, err = readBody(buf.packed.bytes[:0], r, h.config.MaxWireBytes, held); err != nil {
 		return err
 	}
 	// The server watches the connection while the rows are stored. A deadline that
 	// expires then would cancel the request.
 	_ = control.SetReadDeadline(time.Time{})
-	h.metrics.wireBytes.Add(float64(len(buf.packed)))
+	h.metrics.wireBytes.Add(float64(len(buf.packed.bytes)))
 	return nil
 }
 
-// open decompresses a request's body into buf.body and parses its first part. It releases
-// the charge for the compressed body.
-func (h *Handler) open(ctx context.Context, name string, options *limits.Limits, buf *buffers, q *request) error {
-	turn, err := h.turnToParse(ctx, name, options)
-	if err != nil {
-		return err
+// admit decompresses a request's body into buf.body, and waits until the request may be stored. It returns
+// the turn in which to parse it, and releases the charge for the compressed body.
+func (h *Handler) admit(ctx context.Context, a *admission, v version, buf *buffers, held *lease) (turn fairqueue.Turn, err error) {
+	packed := held.held.Load()
+	if turn, err = h.decompress(ctx, a.tenant, buf, held); err != nil {
+		return turn, err
 	}
-	defer turn.End()
-	packed := q.held.held.Load()
+	decoded := held.held.Load() - packed
+	a.try(decoded, func(since int64) bool { return looksCurrent(v, buf.body.bytes, since) })
+	switch {
+	case a.admitted:
+	case a.queueIsShort(packed + decoded):
+		turn.End()
+		if err = a.wait(ctx, packed+decoded); err == nil {
+			turn, err = h.turnToParse(ctx, a.tenant)
+		}
+	default: // compressed, a body takes about a twentieth of the memory
+		buf.keepOnlyPacked()
+		held.give(decoded)
+		turn.End()
+		if err = a.wait(ctx, int64(cap(buf.packed.bytes))); err == nil {
+			turn, err = h.decompress(ctx, a.tenant, buf, held)
+		}
+	}
+	buf.releasePacked()
+	held.give(packed)
+	return turn, err
+}
+
+// decompress decompresses buf.packed into buf.body. Unless it fails, the caller must end the turn.
+func (h *Handler) decompress(ctx context.Context, tenant fairqueue.Tenant, buf *buffers, held *lease) (fairqueue.Turn, error) {
+	turn, err := h.turnToParse(ctx, tenant)
+	if err != nil {
+		return turn, err
+	}
+	buf.borrowBody()
 	decode := decodeBody
-	if isZstd(buf.packed) {
+	if isZstd(buf.packed.bytes) {
 		decode = h.zstd.decode
 	}
-	if buf.body, err = decode(buf.body, buf.packed, h.config.MaxDecodedBytes, q.held); err != nil {
-		return err
+	if buf.body.bytes, err = decode(buf.body.bytes, buf.packed.bytes, h.config.MaxDecodedBytes, held); err != nil {
+		turn.End()
 	}
-	dropOutsized(&buf.packed, keepBuffer)
-	q.held.give(packed)
-	return h.parse(q, buf.body, options)
+	return turn, err
 }
 
 // turnToParse waits until a request of a tenant may be parsed.
-func (h *Handler) turnToParse(ctx context.Context, name string, options *limits.Limits) (fairqueue.Turn, error) {
-	tenant := fairqueue.Tenant{Name: name}
-	if options != nil {
-		tenant.Weight = options.Weight
-	}
+func (h *Handler) turnToParse(ctx context.Context, tenant fairqueue.Tenant) (fairqueue.Turn, error) {
 	turn, free := h.parsing.Try(tenant)
 	if free {
 		return turn, nil
@@ -323,8 +349,9 @@ func (h *Handler) turnToParse(ctx context.Context, name string, options *limits.
 	return turn, nil
 }
 
-// parse parses the first part of a decompressed body.
-func (h *Handler) parse(q *request, body []byte, options *limits.Limits) error {
+// parse parses the first part of a decompressed body, and ends the turn.
+func (h *Handler) parse(turn fairqueue.Turn, q *request, body []byte, options *limits.Limits) error {
+	defer turn.End()
 	q.reset(q.version, body, h.config.MaxRows)
 	q.adopt(options, h.config.Limits)
 	err := q.begin()
@@ -349,12 +376,6 @@ func (h *Handler) log(ctx context.Context, address string, o outcome, code int) 
 		return
 	}
 	h.config.Logger.LogAttrs(ctx, slog.LevelDebug, "remote write refused", attrs...)
-}
-
-func (h *Handler) putBuffers(b *buffers) {
-	dropOutsized(&b.packed, keepBuffer)
-	dropOutsized(&b.body, keepBuffer)
-	h.buffers.Put(b)
 }
 
 func (h *Handler) putRequest(q *request) {

@@ -120,8 +120,8 @@ func (a holdingAppender) Append(context.Context, quorate.TenantID, *wire.WriteRe
 func TestBytesInFlightAreBounded(t *testing.T) {
 	body := exampleBodyV1(100)
 	a := holdingAppender{hold: make(chan struct{}), entered: make(chan struct{}, 10)}
-	h := newTestHandler(t, Config{MaxInflightBytes: 3 * int64(len(body))}, a)
-	needs := int64(len(body)) + int64(len(body))/2 + int64(len(body))
+	needs := int64(len(body)) + int64(len(body))/2 + int64(len(body)) + 200*batchRowBytes
+	h := newTestHandler(t, Config{MaxInflightBytes: needs * 6 / 5, Now: atExampleTime}, a)
 	packed := snappy.Encode(nil, body)
 	codes := make(chan int)
 	for i := range int64(2) {

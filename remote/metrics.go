@@ -26,6 +26,8 @@ type metrics struct {
 	standby prometheus.Counter
 	// throttled counts the requests over a rate that got a 503.
 	throttled prometheus.Counter
+	// shed counts the requests that were not admitted.
+	shed [classes]prometheus.Counter
 	// leftOut counts the samples that a tenant's options exclude.
 	leftOut      prometheus.Counter
 	wireBytes    prometheus.Counter
@@ -33,7 +35,7 @@ type metrics struct {
 	duration     *prometheus.HistogramVec
 }
 
-func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, error) {
+func newMetrics(r prometheus.Registerer, bytes, requests *budget, queues *queues) (*metrics, error) {
 	set := new(instruments.Set)
 	m := &metrics{
 		requests:  set.CounterVec("quorate_remote_write_requests_total", "Remote write requests answered, by protocol version and status code.", "version", "code"),
@@ -63,6 +65,13 @@ func newMetrics(r prometheus.Registerer, bytes, requests *budget) (*metrics, err
 	m.wireBytes, m.decodedBytes = size.WithLabelValues("sent"), size.WithLabelValues("decompressed")
 	set.GaugeFunc("quorate_remote_write_inflight_bytes", "Memory charged to remote write requests in progress.", func() float64 { return float64(bytes.used.Load()) })
 	set.GaugeFunc("quorate_remote_write_inflight_requests", "Remote write requests being parsed and stored.", func() float64 { return float64(requests.used.Load()) })
+	set.GaugeFunc("quorate_remote_write_waiting_requests", "Write requests that wait for others to be stored.", func() float64 {
+		return float64(queues.running[classBacklog].Waiting() + queues.running[classCurrent].Waiting())
+	})
+	shed := set.CounterVec("quorate_remote_write_shed_requests_total", "Write requests answered with 503 because the node is overloaded, by class: current or backlog.", "class")
+	for c := range classes {
+		m.shed[c] = shed.WithLabelValues(c.String())
+	}
 	if err := instruments.Register(r, *set...); err != nil {
 		return nil, fmt.Errorf("register metrics of remote write: %w", err)
 	}

@@ -110,8 +110,8 @@ type request struct {
 	// a limit.
 	held *lease
 	// paidRows and paidSymbols are the numbers of rows and symbols already charged; see
-	// pay.
-	paidRows, paidSymbols int
+	// pay and payForBatches.
+	paidRows, paidSymbols, paidBatchRows int
 	// labelBytes counts the bytes of labels that the Appender asked for.
 	labelBytes atomic.Int64
 }
@@ -184,7 +184,7 @@ func (q *request) release() {
 	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts = 0, 0, false, false, false
 	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
 	q.claims.reset()
-	q.confinement = nil
+	q.confinement, q.paidBatchRows = nil, 0
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
 	const keepRows, keepBytes = 64 << 10, 1 << 20
@@ -225,6 +225,9 @@ func (q *request) parse() error {
 	}
 	if err == nil {
 		err = q.pay(&q.paidRows)
+	}
+	if err == nil {
+		err = q.payForBatches()
 	}
 	switch {
 	case err == nil:
@@ -274,6 +277,21 @@ func (q *request) pay(paid *int) error {
 	}
 	*paid += more
 	return nil
+}
+
+// batchRowBytes is the approximate memory of a row or series beyond the request's columns: its route, and its
+// place in a batch, in a message to the leader, and in a log entry.
+const batchRowBytes = 64
+
+// payForBatches charges what the Appender holds of a part. A body's size says little about that: a sample
+// takes 18 bytes in an import, and 300 with its labels.
+func (q *request) payForBatches() error {
+	more := min(len(q.Series)+len(q.Timestamps)+len(q.Histograms)+len(q.Exemplars), partRows) - q.paidBatchRows
+	if more <= 0 || q.held == nil {
+		return nil
+	}
+	q.paidBatchRows += more
+	return q.held.reserve(batchRowBytes * int64(more))
 }
 
 // rows are the lengths of a request's columns at some moment.

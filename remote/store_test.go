@@ -132,5 +132,5 @@ func TestRowsOfManyPartsArePaidOnce(t *testing.T) {
 			require.NoError(t, q.parse())
 		}
 	}
-	require.EqualValues(t, rowBytes*(extra+1), q.held.held.Load(), "of a series and its rows")
+	require.EqualValues(t, rowBytes*(extra+1)+batchRowBytes*partRows, q.held.held.Load(), "of a series and its rows")
 }

@@ -30,6 +30,8 @@ type sending struct {
 	// messages since then.
 	admitted time.Time
 	bytes    int64
+	// begun means that a message has reached the queues.
+	begun bool
 }
 
 // Begin begins a request whose samples do not arrive by remote write. The other parts of the
@@ -90,14 +92,12 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	if s.holding != nil {
 		slot.tenant = &s.holding.slots
 	}
+	admission := h.newAdmission(name, options, s.holding)
+	defer admission.end()
 	defer held.release()
 	if !held.take(min(int64(len(m.Body)), partBytes)) { // for the columns of one part
 		return outcome{version: v, err: errNoBudget}, nil
 	}
-	if !slot.takeWithin(1) {
-		return outcome{version: v, err: h.errNoSlot()}, nil
-	}
-	defer slot.release()
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill, q.starts = v, &held, -1, s.from.Backfill, m.Starts
@@ -105,21 +105,40 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
 	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.listRejected()
-	turn, err := h.turnToParse(ctx, name, options)
+	turn, err := h.turnToParse(ctx, admission.tenant)
 	if err != nil {
 		return outcome{version: v, err: err}, nil
 	}
-	err = h.parse(q, m.Body, options)
-	turn.End()
-	if err != nil {
+	if err := h.parse(turn, q, m.Body, options); err != nil {
 		return outcome{version: v, err: err}, nil
 	}
+	if err := s.admit(ctx, &admission, q); err != nil {
+		return outcome{version: v, err: err}, nil
+	}
+	if !slot.takeWithin(1) {
+		return outcome{version: v, err: h.errNoSlot()}, nil
+	}
+	defer slot.release()
 	o = h.conclude(ctx, name, q)
 	if !q.admitted && q.charged && !q.overRate {
 		s.admitted = now
 	}
 	s.bytes += int64(len(m.Body))
 	return o, q.refusals.series
+}
+
+// admit waits until a parsed message may be stored. The results of rules never wait.
+func (s *sending) admit(ctx context.Context, a *admission, q *request) error {
+	if q.ofServer {
+		return nil
+	}
+	bytes := q.held.held.Load() + s.whole.held.Load()
+	a.continued, s.begun = s.begun, true
+	a.try(bytes, func(since int64) bool { return max(q.Newest, q.newest()) >= since })
+	if a.admitted {
+		return nil
+	}
+	return a.wait(ctx, bytes)
 }
 
 // Reject implements writepath.Request.

@@ -62,6 +62,16 @@ func (l *Ledger) SpareForMemcaches(p *Plan) int64 {
 	return max(p.Series+p.unassigned()-l.held(SeriesPeak), 0) / 2
 }
 
+// FlushesLag reports whether the memcaches are a half over the size at which they are flushed at the latest.
+// Below an eighth of the limit they are no danger, however small their budget is.
+func (l *Ledger) FlushesLag(p *Plan) bool {
+	held := l.held(Memcaches)
+	if p.Limit == 0 || held <= max(p.Limit/8, p.Memcaches) {
+		return false
+	}
+	return held > (p.Memcaches+l.SpareForMemcaches(p))/2*3
+}
+
 // BesideQueries returns the memory that no query can have. Writes rarely use all of their budget, so
 // half of it counts. The series count one and a half times: sorts, seals, lists and the rows that views
 // keep all grow with them, and reserve nothing.

@@ -162,6 +162,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),
 		SpareBytes:       func() int64 { return g.memory.SpareForWrites(plan) },
+		FlushesLag:       func() bool { return g.memory.FlushesLag(plan) },
 		CacheBytes:       plan.WriteCaches,
 		Logger:           g.options.Logger,
 		Registerer:       g.options.Registry,

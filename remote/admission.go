@@ -1,0 +1,176 @@
+package remote
+
+import (
+	"context"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/transfer/writepath"
+)
+
+// class says in which queue a request waits to be stored. DESIGN.md explains the queues.
+type class uint8
+
+const (
+	classBacklog class = iota
+	classCurrent
+	classes // their number
+)
+
+// String returns the class as a metric's label.
+func (c class) String() string { return [classes]string{"backlog", "current"}[c] }
+
+// running returns the part of a limit that the admitted requests of the class may use.
+func (c class) running(limit int64) int64 { return max(limit/[classes]int64{4, 2}[c], 1) }
+
+// waiting returns the part of the memory that the waiting requests of the class may hold.
+func (c class) waiting(limit int64) int64 { return limit / [classes]int64{4, 8}[c] }
+
+const (
+	// currentAge is the maximum age of a current sample. A Prometheus that keeps up sends a sample within
+	// its scrape timeout and 5 s. A sender whose clock is further behind looks like a backlog.
+	currentAge = time.Minute
+	// maxQueueTime outlasts an election. With the default AppendTimeout, it stays below the 30 s after
+	// which Prometheus gives a request up.
+	maxQueueTime = 4 * time.Second
+	// processorBytes of requests keep a processor busy for about a tenth of a second. More of them at once
+	// only lengthen the queues of Go's scheduler and of Raft, which know no priorities.
+	processorBytes = 64 << 20
+	// connectionBytes is the memory of a waiting request's goroutines, and of the buffers of its connection.
+	connectionBytes = 32 << 10
+	// queueSlots is the size of each queue. It only sets the precision of a request's share.
+	queueSlots = 1 << 16
+	// flushPoll is how often a backlog asks whether the flushes have caught up.
+	flushPoll = 250 * time.Millisecond
+)
+
+// queues limit the requests that are stored at the same time. They outlive a change of the configuration.
+type queues struct {
+	processors int64
+	running    [classes]*fairqueue.Queue
+	waiting    [classes]usage // of memory
+}
+
+func newQueues() *queues {
+	q := &queues{processors: int64(runtime.GOMAXPROCS(0))}
+	for c := range classes {
+		q.running[c] = fairqueue.NewQueue(queueSlots)
+	}
+	return q
+}
+
+// admission is the way of one request through the queues. Call end when the request is stored or has failed.
+type admission struct {
+	handler *Handler
+	tenant  fairqueue.Tenant
+	holding *holding // nil if there is only one tenant
+	// continued means that earlier messages of the request are stored. To shed it would waste that work.
+	continued bool
+
+	cost     int64 // the memory of the request while it is stored
+	class    class
+	turn     fairqueue.Turn
+	admitted bool
+}
+
+func (h *Handler) newAdmission(name string, options *limits.Limits, of *holding) admission {
+	a := admission{handler: h, tenant: fairqueue.Tenant{Name: name}, holding: of}
+	if options != nil {
+		a.tenant.Weight = options.Weight
+	}
+	return a
+}
+
+// try admits the request if it need not wait. While even a backlog could start, it does not ask isCurrent,
+// so a node that keeps up does not classify its requests.
+func (a *admission) try(cost int64, isCurrent func(since int64) bool) {
+	h := a.handler
+	a.cost, a.class = cost, classBacklog
+	if !h.config.FlushesLag() {
+		a.turn, a.admitted = h.queues.running[a.class].Try(a.demand())
+	}
+	if !a.admitted && isCurrent(h.config.Now().Add(-currentAge).UnixMilli()) {
+		a.class = classCurrent
+		a.turn, a.admitted = h.queues.running[a.class].Try(a.demand())
+	}
+}
+
+// demand returns what the request takes of its queue: the largest of its shares of the memory, of the
+// processors, and of the number of requests.
+func (a *admission) demand() fairqueue.Tenant {
+	h, t := a.handler, a.tenant
+	share := func(need, limit int64) int { return int(min(need*queueSlots/a.class.running(limit), queueSlots)) }
+	t.Slots = max(
+		share(a.cost, h.bytes.now()),
+		share(min(a.cost, partBytes), h.queues.processors*processorBytes), // a large request is stored part by part
+		share(1, int64(max(h.config.MaxConcurrent, defaultMaxConcurrent))),
+	)
+	if a.holding != nil { // a tenant whose writes hang must leave some slots to the others
+		t.Most = queueSlots / 4 * 3
+	}
+	return t
+}
+
+// waitingBudget returns the memory for the waiting requests of the request's class.
+func (a *admission) waitingBudget() *budget {
+	return &budget{limit: a.class.waiting(a.handler.bytes.now()), usage: &a.handler.queues.waiting[a.class]}
+}
+
+// queueIsShort reports whether so little waits that the request may hold so many bytes meanwhile, to save work.
+func (a *admission) queueIsShort(bytes int64) bool {
+	b := a.waitingBudget()
+	return b.used.Load()+bytes <= b.limit/4
+}
+
+// wait waits until a request that try has not admitted may start. The request holds so many bytes meanwhile.
+// It is shed with an error of kind Unavailable if they do not fit, or if it has waited too long.
+func (a *admission) wait(ctx context.Context, bytes int64) error {
+	h := a.handler
+	var ofTenant *atomic.Int64
+	if a.holding != nil {
+		ofTenant = &a.holding.waiting[a.class]
+	}
+	place := lease{budget: a.waitingBudget(), tenant: ofTenant}
+	defer place.release()
+	timeout := maxQueueTime
+	if a.continued {
+		timeout = h.config.AppendTimeout
+		place.force(bytes + connectionBytes)
+	} else if !place.take(bytes + connectionBytes) {
+		return a.shed(ctx, "too many of them wait")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if a.class == classBacklog && h.awaitFlushes(ctx) != nil {
+		return a.shed(ctx, "unflushed samples fill its memory")
+	}
+	turn, err := h.queues.running[a.class].Take(ctx, a.demand())
+	if err != nil {
+		return a.shed(ctx, "this one was not admitted within "+timeout.String())
+	}
+	a.turn, a.admitted = turn, true
+	return nil
+}
+
+func (h *Handler) awaitFlushes(ctx context.Context) error {
+	return waiting.Until(ctx, flushPoll, func() bool { return !h.config.FlushesLag() })
+}
+
+func (a *admission) shed(ctx context.Context, why string) error {
+	if a.class == classBacklog {
+		writepath.MarkDeferred(ctx)
+	}
+	a.handler.metrics.shed[a.class].Inc()
+	return quorate.Errorf(quorate.Unavailable, "the node is overloaded with %s requests: %s; retry later", a.class, why)
+}
+
+func (a *admission) end() {
+	if a.admitted {
+		a.turn.End()
+	}
+}
