@@ -6,7 +6,7 @@
 // complete handler. It processes a request in this order. It cleans the path, so that
 // no request is redirected. It answers probes, by default without authentication. It
 // checks the Host header. TLS and passwords are those of Prometheus' web configuration
-// file.
+// file. A renewed certificate that would not work does not replace the one in use.
 //
 // All servers of a process share its Connections. Their number depends on the limit of
 // open files. If there is no room for a new connection, the one that has been idle

@@ -13,8 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/exporter-toolkit/web"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 )
@@ -72,8 +70,8 @@ type Server struct {
 	hosts   hosts
 	socket  net.Listener
 	server  *http.Server
-	flags   *web.FlagConfig
 	web     *webFile
+	tls     *webTLS                      // nil for plain HTTP
 	handler atomic.Pointer[http.Handler] // nil until Handle
 	// begun is closed by Handle, or when a server ends without it.
 	begun     chan struct{}
@@ -93,7 +91,11 @@ func Listen(ctx context.Context, config Config) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: web configuration: %w", config.Name, err), socket.Close())
 	}
-	return newServer(socket, config, file), nil
+	s := newServer(socket, config, file)
+	if s.tls, err = openWebTLS(file); err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: certificates: %w", config.Name, err), socket.Close())
+	}
+	return s, nil
 }
 
 func newServer(socket net.Listener, config Config, file *webFile) *Server {
@@ -105,9 +107,8 @@ func newServer(socket net.Listener, config Config, file *webFile) *Server {
 	for _, name := range config.Hosts {
 		s.hosts.names = append(s.hosts.names, strings.ToLower(name))
 	}
-	addresses, noSystemd := []string{config.Address}, false
-	s.flags = &web.FlagConfig{WebListenAddresses: &addresses, WebSystemdSocket: &noSystemd, WebConfigFile: &config.WebConfigFile}
 	s.server = &http.Server{
+		Handler:           http.HandlerFunc(s.serveAny),
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
@@ -117,7 +118,7 @@ func newServer(socket net.Listener, config Config, file *webFile) *Server {
 		},
 		ErrorLog: slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
 	}
-	if !config.Private && len(file.current.Load().TLS) == 0 { // with TLS, the file says whether there is HTTP/2
+	if !config.Private && !file.current.Load().TLS.IsEnabled() { // with TLS, the file says whether there is HTTP/2
 		// A sender of gRPC speaks only HTTP/2. Without it, nobody can tell it what to change.
 		s.server.Protocols = new(http.Protocols)
 		s.server.Protocols.SetHTTP1(true)
@@ -163,15 +164,14 @@ func (s *Server) awaitHandler(r *http.Request) *http.Handler {
 
 // Serve serves requests until Shutdown. The context is that of all requests.
 func (s *Server) Serve(ctx context.Context) error {
-	// The toolkit sets a handler that knows only the users of its file. Then it starts to
-	// accept connections, for which it asks for their context. That is the moment to
-	// replace the handler.
-	s.server.BaseContext = func(net.Listener) context.Context {
-		s.server.Handler = http.HandlerFunc(s.serveAny)
-		return ctx
+	s.server.BaseContext = func(net.Listener) context.Context { return ctx }
+	listener := admitting{s.socket, s.config.Connections}
+	var err error
+	if s.tls != nil {
+		err = s.tls.serve(s.server, listener)
+	} else {
+		err = s.server.Serve(listener)
 	}
-	quiet := slog.New(atLeast{Handler: s.config.Logger.Handler(), level: slog.LevelWarn})
-	err := web.Serve(admitting{s.socket, s.config.Connections}, s.server, s.flags, quiet)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -295,26 +295,3 @@ func (temporaryError) Timeout() bool { return false }
 
 // Temporary makes the HTTP server continue.
 func (temporaryError) Temporary() bool { return true }
-
-// atLeast passes on only records of at least a level, because at each start the toolkit
-// logs what the settings already say.
-type atLeast struct {
-	slog.Handler
-
-	level slog.Level
-}
-
-// Enabled reports whether records of the level are passed on.
-func (h atLeast) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= h.level && h.Handler.Enabled(ctx, level)
-}
-
-// WithAttrs keeps the level.
-func (h atLeast) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return atLeast{Handler: h.Handler.WithAttrs(attrs), level: h.level}
-}
-
-// WithGroup keeps the level.
-func (h atLeast) WithGroup(name string) slog.Handler {
-	return atLeast{Handler: h.Handler.WithGroup(name), level: h.level}
-}

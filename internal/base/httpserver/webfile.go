@@ -2,16 +2,18 @@ package httpserver
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net/http"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/exporter-toolkit/web"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v2"
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate"
@@ -20,9 +22,8 @@ import (
 // webFileEvery is how often the web configuration file is read.
 const webFileEvery = time.Second
 
-// webFile follows the parts of Prometheus' web configuration file that concern requests.
-// The toolkit serves only its TLS settings: its handler refuses everyone who is not a user
-// of the file, tokens too.
+// webFile follows Prometheus' web configuration file. The toolkit only validates it: the toolkit's own server
+// rejects everyone who is not a user of the file, tokens too, and uses certificates without trying them.
 type webFile struct {
 	path    string
 	logger  *slog.Logger
@@ -40,8 +41,9 @@ type webSettings struct {
 
 	// Users maps the names of users to the bcrypt hashes of their passwords.
 	Users map[string]string `yaml:"basic_auth_users"`
-	TLS   map[string]any    `yaml:"tls_server_config"`
+	TLS   web.TLSConfig     `yaml:"tls_server_config"`
 	HTTP  struct {
+		HTTP2   bool              `yaml:"http2"`
 		Headers map[string]string `yaml:"headers"`
 	} `yaml:"http_server_config"`
 	RateLimit struct {
@@ -83,7 +85,14 @@ func readWebFile(path string, before *webSettings) (*webSettings, error) {
 		return nil, err
 	}
 	s := &webSettings{text: text}
-	return s, yaml.Unmarshal(text, s)
+	// The defaults and the version of the YAML parser are the toolkit's.
+	s.TLS = web.TLSConfig{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}
+	s.HTTP.HTTP2 = true
+	if err := yaml.Unmarshal(text, s); err != nil {
+		return nil, err
+	}
+	s.TLS.SetDirectory(filepath.Dir(path))
+	return s, nil
 }
 
 // settings returns the content of the file, at most webFileEvery old. While the file is
@@ -96,6 +105,18 @@ func (f *webFile) settings() *webSettings {
 	if time.Since(f.read) < webFileEvery {
 		return f.current.Load()
 	}
+	content, _ := f.rereadLocked() // the error is logged
+	return content
+}
+
+// reread reads the file now. With an error, it returns the last valid content.
+func (f *webFile) reread() (*webSettings, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.rereadLocked()
+}
+
+func (f *webFile) rereadLocked() (*webSettings, error) {
 	f.read = time.Now()
 	next, err := readWebFile(f.path, f.current.Load())
 	if err != nil {
@@ -103,11 +124,11 @@ func (f *webFile) settings() *webSettings {
 			f.failure = err.Error()
 			f.logger.Error("the web configuration file is invalid, and its last valid content still applies", "file", f.path, "err", err)
 		}
-		return f.current.Load()
+		return f.current.Load(), err
 	}
 	f.failure = ""
 	f.current.Store(next)
-	return next
+	return next, nil
 }
 
 // admit applies the file's rate limit and adds its headers to the response.

@@ -48,6 +48,9 @@ type Config struct {
 	// TLS is the node's own certificate, and the check of the other side's, on
 	// every connection. Nil means plaintext.
 	TLS *TLS
+	// Members returns the nodes of the cluster, against whose certificates renewed ones
+	// are tried. Nil means that there are none.
+	Members func() []quorate.NodeID
 	// Dial connects to an address. Nil dials TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
@@ -112,6 +115,9 @@ func (c Config) withDefaults() Config {
 	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, DefaultHandshakeTimeout)
 	if c.Dial == nil {
 		c.Dial = dialTCP
+	}
+	if c.Members == nil {
+		c.Members = func() []quorate.NodeID { return nil }
 	}
 	if c.Gate == nil {
 		c.Gate = noGate{}

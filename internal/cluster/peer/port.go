@@ -28,12 +28,13 @@ type Port struct {
 	server  *grpc.Server
 	health  *health.Server
 	address string
+	renewal *renewal // nil without TLS
 
 	// running ends with Close. It is stored because lanes start at any time and
 	// live as long as the Port, not as long as the call that first used them.
 	running context.Context
 	stop    context.CancelCauseFunc
-	// background contains the server's goroutine and those of the lanes. Lanes are
+	// background contains the goroutines of the server, the renewal and the lanes. Lanes are
 	// added under mu, and never after closed is set, so that Close waits for all of
 	// them.
 	background sync.WaitGroup
@@ -97,6 +98,11 @@ func Open(cfg Config) (*Port, error) {
 	p.running, p.stop = context.WithCancelCause(context.Background()) //nolint:forbidigo // Close ends it; no request's context lasts that long
 	p.server = p.newServer()
 	p.health = newHealth(p.server)
+	if cfg.TLS != nil {
+		p.renewal = newRenewal(p)
+		p.Handle(methodCertificates, p.renewal.serve)
+		p.background.Go(p.renewal.run)
+	}
 	p.background.Go(p.serve)
 	return p, nil
 }

@@ -1,52 +1,30 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/tlsfiles"
 )
 
 // TLS has a node's certificate, and the authorities that must have signed the other
-// side's, for every connection. If its files change, new connections use the new
-// contents. It is safe for concurrent use.
+// side's, for every connection. Its Port reloads the files; see Port.ReloadCertificates.
+// It is safe for concurrent use.
 type TLS struct {
-	certFile, keyFile, caFile string
-	// now is the clock that decides when to check the files again.
-	now func() time.Time
-
-	mu      sync.Mutex // guards what follows
-	loaded  material
-	stamps  [3]stamp
-	checked time.Time
+	files    tlsfiles.Files
+	reloader *tlsfiles.Reloader
 }
-
-// material is the contents of the files.
-type material struct {
-	certificate *tls.Certificate
-	authorities *x509.CertPool
-}
-
-// stamp identifies one version of a file.
-type stamp struct {
-	modified time.Time
-	bytes    int64
-}
-
-// recheckEvery is the minimum time between two checks of the files.
-const recheckEvery = time.Second
 
 // LoadTLS reads a node's certificate and key, and the certificates of the
 // authorities that sign the nodes' certificates. All files are PEM. The certificate
@@ -57,95 +35,56 @@ const recheckEvery = time.Second
 // Apart from that, a certificate only needs a chain to the authorities. So these
 // should sign no certificates except those of nodes.
 func LoadTLS(certFile, keyFile, caFile string) (*TLS, error) {
-	t := &TLS{certFile: certFile, keyFile: keyFile, caFile: caFile, now: time.Now}
-	stamps, err := t.stamp()
+	files := tlsfiles.Files{Cert: tlsfiles.File{Path: certFile}, Key: tlsfiles.File{Path: keyFile}, CA: tlsfiles.File{Path: caFile}}
+	reloader, err := tlsfiles.Open(files)
 	if err != nil {
 		return nil, fmt.Errorf("tls between nodes: %w", err)
 	}
-	if t.loaded, err = t.load(); err != nil {
-		return nil, fmt.Errorf("tls between nodes: %w", err)
+	if len(reloader.InUse().CAs) == 0 {
+		return nil, fmt.Errorf("tls between nodes: %s has no certificate", caFile)
 	}
-	t.stamps, t.checked = stamps, t.now()
-	return t, nil
+	return &TLS{files: files, reloader: reloader}, nil
 }
 
-func (t *TLS) stamp() (stamps [3]stamp, err error) {
-	for i, file := range []string{t.certFile, t.keyFile, t.caFile} {
-		info, err := os.Stat(file)
-		if err != nil {
-			return stamps, err
-		}
-		stamps[i] = stamp{info.ModTime(), info.Size()}
-	}
-	return stamps, nil
+// Check returns why the node with a name could not use the certificate, if all nodes have its CAs.
+func (t *TLS) Check(name string) error {
+	b := t.reloader.InUse()
+	return cmp.Or(checkBundle(b, name, quorate.ClusterID{}), checkOwnCAs(b))
 }
 
-func (t *TLS) load() (material, error) {
-	certificate, err := tls.LoadX509KeyPair(t.certFile, t.keyFile)
-	if err != nil {
-		return material{}, err
+// checkBundle makes the checks that do not depend on another node.
+func checkBundle(b *tlsfiles.Bundle, name string, cluster quorate.ClusterID) error {
+	if err := checkName(b.Chain[0], name, cluster); err != nil {
+		return fmt.Errorf("%s: %w", b.Files.Cert.Path, err)
 	}
-	pem, err := os.ReadFile(t.caFile)
-	if err != nil {
-		return material{}, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return material{}, fmt.Errorf("%s has no certificate", t.caFile)
-	}
-	return material{&certificate, pool}, nil
+	return cmp.Or(b.CheckLeaf(x509.ExtKeyUsageServerAuth), b.CheckLeaf(x509.ExtKeyUsageClientAuth), b.CheckCAs())
 }
 
-// current returns the contents of the files. While the files are being replaced and
-// may not match, it returns the earlier contents.
-func (t *TLS) current() material {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.now()
-	if now.Sub(t.checked) < recheckEvery {
-		return t.loaded
-	}
-	t.checked = now
-	stamps, err := t.stamp()
-	if err != nil || stamps == t.stamps {
-		return t.loaded
-	}
-	if m, err := t.load(); err == nil {
-		t.loaded, t.stamps = m, stamps
-	}
-	return t.loaded
-}
-
-// Name checks that the certificate is for a node with that name.
-func (t *TLS) Name(name string) error {
-	m := t.current()
-	cert, err := x509.ParseCertificate(m.certificate.Certificate[0])
-	if err != nil {
-		return fmt.Errorf("tls between nodes: %w", err)
-	}
-	if err := checkName(cert, name, quorate.ClusterID{}); err != nil {
-		return fmt.Errorf("tls between nodes: %s: %w", t.certFile, err)
+// checkOwnCAs returns an error if a node with the same CAs would reject the certificate.
+func checkOwnCAs(b *tlsfiles.Bundle) error {
+	if err := verifyBothSides(b.Chain, b.CAs); err != nil {
+		return fmt.Errorf("the CAs in %s reject the certificate in %s: %w", b.Files.CA.Path, b.Files.Cert.Path, err)
 	}
 	return nil
 }
 
-// verify checks the other side's certificate chain. The tls package does not do
+// verifyChain checks a node's certificate chain. The tls package does not do
 // this here, because nodes are identified by name, not by host.
-func (t *TLS) verify(state tls.ConnectionState, usage x509.ExtKeyUsage) (*x509.Certificate, error) {
-	if len(state.PeerCertificates) == 0 {
-		return nil, errors.New("no certificate was shown")
+func verifyChain(chain, cas []*x509.Certificate, usage x509.ExtKeyUsage) error {
+	if len(chain) == 0 {
+		return errors.New("no certificate was shown")
 	}
-	between := x509.NewCertPool()
-	for _, c := range state.PeerCertificates[1:] {
-		between.AddCert(c)
-	}
-	cert := state.PeerCertificates[0]
-	_, err := cert.Verify(x509.VerifyOptions{
-		Roots:         t.current().authorities,
-		Intermediates: between,
+	_, err := chain[0].Verify(x509.VerifyOptions{
+		Roots:         tlsfiles.Pool(cas),
+		Intermediates: tlsfiles.Pool(chain[1:]),
 		KeyUsages:     []x509.ExtKeyUsage{usage},
 	})
-	return cert, err
+	return err
+}
+
+// verifyBothSides checks a chain for the server's and for the client's side of a connection.
+func verifyBothSides(chain, cas []*x509.Certificate) error {
+	return cmp.Or(verifyChain(chain, cas, x509.ExtKeyUsageServerAuth), verifyChain(chain, cas, x509.ExtKeyUsageClientAuth))
 }
 
 // checkName checks that a certificate belongs to the node with a name. The cluster
@@ -173,14 +112,13 @@ func serverCredentials(t *TLS) credentials.TransportCredentials {
 	return credentials.NewTLS(&tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return t.current().certificate, nil
+			return &t.reloader.InUse().Pair, nil
 		},
 		// Any certificate is accepted here. VerifyConnection checks it against the
 		// current authorities. Each request says to which node it must belong.
 		ClientAuth: tls.RequireAnyClientCert,
 		VerifyConnection: func(state tls.ConnectionState) error {
-			_, err := t.verify(state, x509.ExtKeyUsageClientAuth)
-			return err
+			return verifyChain(state.PeerCertificates, t.reloader.InUse().CAs, x509.ExtKeyUsageClientAuth)
 		},
 		// A resumed session would rely on earlier authorities.
 		SessionTicketsDisabled: true,
@@ -196,15 +134,15 @@ func clientCredentials(t *TLS, name string, cluster func() quorate.ClusterID) cr
 	return credentials.NewTLS(&tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return t.current().certificate, nil
+			return &t.reloader.InUse().Pair, nil
 		},
 		InsecureSkipVerify: true, // VerifyConnection does it, by the node's name instead of the host's
 		VerifyConnection: func(state tls.ConnectionState) error {
-			cert, err := t.verify(state, x509.ExtKeyUsageServerAuth)
+			err := verifyChain(state.PeerCertificates, t.reloader.InUse().CAs, x509.ExtKeyUsageServerAuth)
 			if err != nil || name == "" {
 				return err
 			}
-			return checkName(cert, name, cluster())
+			return checkName(state.PeerCertificates[0], name, cluster())
 		},
 	})
 }

@@ -50,6 +50,10 @@ func newAuthority(t *testing.T) *authority {
 // files are a node's three.
 type files struct{ cert, key, ca string }
 
+func filesIn(dir string) files {
+	return files{filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "ca.pem")}
+}
+
 // issue writes a certificate for a DNS name, or for a URI if it is one, with
 // its key and the authorities to trust.
 func (a *authority) issue(t *testing.T, dir, name string, trusted ...*authority) files {
@@ -90,7 +94,7 @@ func (a *authority) issueTemplate(t *testing.T, dir string, template x509.Certif
 	for _, authority := range append([]*authority{a}, trusted...) {
 		ca = append(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.cert.Raw})...)
 	}
-	f := files{filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "ca.pem")}
+	f := filesIn(dir)
 	for path, data := range map[string][]byte{
 		f.cert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 		f.key:  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}),
@@ -212,9 +216,6 @@ func TestTheFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	a := newAtlas()
 	dir1, dir2 := t.TempDir(), t.TempDir()
 	m1, m2 := old.issue(t, dir1, "n1").load(t), old.issue(t, dir2, "n2").load(t)
-	clock := time.Now()
-	m1.now = func() time.Time { clock = clock.Add(recheckEvery); return clock }
-	m2.now = m1.now
 	answering(a.open(t, "n1", with(m1)))
 	open := func() *Port { return answering(a.open(t, "n2", with(m2))) }
 	n2 := open()
@@ -228,6 +229,7 @@ func TestTheFilesAreReadAgainWhenTheyChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	n2 = open()
+	n2.ReloadCertificates(t.Context())
 	connect(t, n2, nodeID("n1"))
 	if err := n2.Close(); err != nil {
 		t.Fatal(err)
@@ -235,6 +237,7 @@ func TestTheFilesAreReadAgainWhenTheyChange(t *testing.T) {
 
 	renewed.issue(t, dir2, "n2", old)
 	n2 = open()
+	n2.ReloadCertificates(t.Context())
 	_, err := n2.Call(t.Context(), nodeID("n1"), "ping", nil)
 	wantErr(t, err, quorate.Unavailable, nil) // n1 does not know the new authority yet
 	renewed.issue(t, dir1, "n1", old)
@@ -259,10 +262,10 @@ func TestTLSFilesThatCannotBe(t *testing.T) {
 		}
 	}
 	m := good.load(t)
-	if err := m.Name("n1"); err != nil {
+	if err := m.Check("n1"); err != nil {
 		t.Error(err)
 	}
-	if err := m.Name("n2"); err == nil {
+	if err := m.Check("n2"); err == nil {
 		t.Error("want an error for another node's certificate, got none")
 	}
 }
