@@ -12,11 +12,14 @@ import (
 // mimirReady is Mimir's name for /-/ready. Pyrra asks for it before it stores rules.
 const mimirReady = "/ready"
 
-// isProbe reports whether a request is a health or readiness probe.
+// isProbe reports whether a request is a health or readiness probe. HAProxy's "option httpchk" asks with
+// OPTIONS unless it is given a method.
 func isProbe(r *http.Request) bool {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
+		return false
+	}
 	path := strings.TrimSuffix(r.URL.Path, "/")
-	return (r.Method == http.MethodGet || r.Method == http.MethodHead) &&
-		(path == "/-/healthy" || path == "/-/ready" || path == mimirReady || path == influxPing || path == influxHealth)
+	return path == "/-/healthy" || path == "/-/ready" || path == mimirReady || path == influxPing || path == influxHealth
 }
 
 // serveKnownProbe answers a probe if its sender is known. If that is not certain yet, it
