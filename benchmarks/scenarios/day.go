@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/benchmarks"
+	"github.com/quorate/quorate/internal/base/statfs"
 )
 
 // dayInTheLife sends a day and a night of samples, through midnight, the seal and the upload, beside
@@ -127,7 +128,7 @@ func (d *dayInTheLife) checkDisk(dir string, samples int) error {
 	if err := syscall.Statfs(dir, &disk); err != nil {
 		return err
 	}
-	if free := float64(disk.Bavail) * float64(disk.Bsize); free < need {
+	if free := float64(disk.Bavail * statfs.BlockSize(&disk)); free < need {
 		return fmt.Errorf("the day needs about %.0f GB, and %s has %.0f free; set TMPDIR, --late-archive or fewer --series", need/1e9, dir, free/1e9)
 	}
 	return nil

@@ -3,6 +3,8 @@ package space
 import (
 	"math"
 	"syscall"
+
+	"github.com/quorate/quorate/internal/base/statfs"
 )
 
 // fileSystem is the space of a file system in bytes. Blocks that the file system reserves are neither
@@ -10,7 +12,7 @@ import (
 type fileSystem struct{ used, free uint64 }
 
 func fileSystemOf(st *syscall.Statfs_t) fileSystem {
-	block := uint64(st.Bsize)
+	block := statfs.BlockSize(st)
 	return fileSystem{used: (st.Blocks - st.Bfree) * block, free: st.Bavail * block}
 }
 

@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"strconv"
 	"syscall"
+
+	"github.com/quorate/quorate/internal/base/statfs"
 )
 
 // Hurry is for the TestMain of a package with long tests. It lets so many parallel tests run for each
@@ -44,7 +46,7 @@ func TempInMemory() {
 	}
 	const memory, minFreeBytes = "/dev/shm", 4 << 30 // a node wants 2 GiB to stay free
 	var fs syscall.Statfs_t
-	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= minFreeBytes {
+	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && fs.Bavail*statfs.BlockSize(&fs) >= minFreeBytes {
 		_ = os.Setenv("TMPDIR", memory) // name and value are valid
 	}
 }
