@@ -53,7 +53,7 @@ func (c *serveCommand) runLocal(ctx context.Context, cfg config.Config, hangups 
 	for i, n := range nodes {
 		child := exec.CommandContext(ctx, binary, n.args...) //nolint:gosec // the binary is this one
 		child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }
-		child.WaitDelay = localStop
+		child.WaitDelay = cfg.HTTP.ShutdownDelay + localStop
 		child.SysProcAttr = childAttributes()
 		lines := out.prefixed(n.name)
 		child.Stderr = lines

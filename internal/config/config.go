@@ -59,6 +59,8 @@ type HTTP struct {
 	CORSOrigin string
 	// Console serves the web console below /ui/.
 	Console bool
+	// ShutdownDelay is how long a stopping node is unready while it still serves all requests.
+	ShutdownDelay time.Duration
 }
 
 // Admin is the listener for profiles and the admin endpoints. It is always on loopback.

@@ -96,6 +96,8 @@ func listenerSettings(c *Config) []setting {
 			textValue{&c.HTTP.CORSOrigin, "regexp", "a regular expression", checkRegexp}},
 		{"http.console", "Serves the [web console](console.md).",
 			boolValue{&c.HTTP.Console}},
+		{"http.shutdown_delay", "How long a stopping node fails `/-/ready` but serves all requests, so that a [load balancer](operations.md#behind-a-load-balancer) can remove it.",
+			live{durationValue{&c.HTTP.ShutdownDelay, 0, hour}}},
 		{"admin.listen", "Serves the [admin API](api.md) and `/debug/pprof/` without authentication.",
 			textValue{&c.Admin.Listen, "address", "`host:port` on loopback", checkLoopback}},
 		{"admin.allowed_hosts", "Like `http.allowed_hosts`, but empty allows only IP addresses and `localhost`.",

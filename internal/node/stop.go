@@ -5,12 +5,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 )
 
 // The time limits of a stop. Together with the default flush.shutdown_timeout, and one
 // second for closing files, they stay below 9 s, because docker kills the process after
-// 10 s.
+// 10 s. http.shutdown_delay comes on top, so it is 0 by default.
 const (
 	// relinquishTimeout bounds how long Close waits until other replicas lead the
 	// groups that this node leads.
@@ -23,9 +24,9 @@ const (
 // reasons:
 //
 //  1. While everything still runs, the node reports that it is not ready, so that
-//     clients switch to other nodes. It also hands over the leadership of its
-//     groups, so that nobody waits for an election. If no other node could take
-//     any of them, it continues at once.
+//     clients switch to other nodes. After http.shutdown_delay, it hands over the
+//     leadership of its groups, so that nobody waits for an election. If no other
+//     node could take any of them, it continues at once.
 //  2. Queries are cancelled. The listeners close. Running writes finish while
 //     everything they need is open.
 //  3. The background work ends, because it writes to the packages below. Then the
@@ -36,6 +37,18 @@ const (
 //     groups, and the port, which the groups use until the end.
 //  5. The directory's lock is released last, when none of its files is open.
 func (n *Node) Close() error { return n.closeOnce() }
+
+// delayShutdown serves on for http.shutdown_delay, while load balancers notice that the node is not
+// ready. A node that has failed, or has not finished its start, serves nobody and does not wait.
+func (n *Node) delayShutdown() {
+	delay := n.live.Current().HTTP.ShutdownDelay
+	if delay == 0 || n.status.starting.Load() != nil || n.status.failed.Err() != nil {
+		return
+	}
+	n.logger.Info("waiting for load balancers to remove this node", "delay", delay)
+	n.listeners.public.CloseAfterResponses()
+	_ = waiting.For(n.status.failed, delay) // Close returns the failure that ends it early
+}
 
 // relinquish hands over the leadership of this node's groups where another replica can
 // take it. The other groups elect a leader when the node is gone.
@@ -60,6 +73,7 @@ func (n *Node) close() error {
 	ctx := context.Background() //nolint:forbidigo // Close outlives every request's context
 	n.status.stopping.Store(true)
 	n.reloader.wait()
+	n.delayShutdown()
 	if n.listeners.public != nil {
 		n.listeners.public.Drain()
 	}

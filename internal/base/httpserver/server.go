@@ -78,6 +78,8 @@ type Server struct {
 	beginOnce sync.Once
 	// underWay counts the requests in progress.
 	underWay atomic.Int64
+	// closing means that each response ends its connection.
+	closing atomic.Bool
 }
 
 // Listen opens the address. Serve serves it.
@@ -190,6 +192,9 @@ func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Connection", "close")
 		}
 	}
+	if s.closing.Load() {
+		w.Header().Set("Connection", "close")
+	}
 	patience := bodyTimeout
 	if surplus {
 		patience = settleTime // its file is needed
@@ -239,6 +244,10 @@ func (s *Server) serveStarted(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close") // the start needs the files
 	httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "Quorate is not ready: %s", why))
 }
+
+// CloseAfterResponses makes each response end its connection, so that clients connect again through their
+// load balancer. Unlike Drain, it cannot close a connection at the moment when a client reuses it.
+func (s *Server) CloseAfterResponses() { s.closing.Store(true) }
 
 // Drain closes idle connections, and all others after their next response.
 func (s *Server) Drain() { s.server.SetKeepAlivesEnabled(false) }
