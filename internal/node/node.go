@@ -122,9 +122,6 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	if n.reloader, err = newReloader(settings.HTTP.WebConfigFile, n.live, n.options, n.status); err != nil {
 		return nil, err
 	}
-	if err := instruments.Register(options.Registry, certificates{settings}); err != nil {
-		return nil, err
-	}
 	n.listeners = &listeners{status: n.status}
 	n.disk = newDisk(ctx)
 	n.member = &member{settings: &n.settings, live: n.live, options: n.options, logger: n.logger, status: n.status, disk: n.disk}
@@ -215,8 +212,8 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 	n.trackStorage()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
-	if err := instruments.Register(n.options.Registry, n.costs, n.series, pool.Collector()); err != nil {
-		return fmt.Errorf("register the metrics of tenants and series: %w", err)
+	if err := instruments.Register(n.options.Registry, n.costs, n.series, pool.Collector(), n.certificates()); err != nil {
+		return fmt.Errorf("register the metrics of tenants, series and certificates: %w", err)
 	}
 	n.data.register(n.member.port)
 	n.replicas.Register(n.member.port)
@@ -257,7 +254,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 	own := &reporter{
 		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, links: n.member.links, replicas: n.replicas, open: n.open, series: n.series,
 		archive: n.archive, rules: n.rules, forwarders: n.forwarders, pairs: n.pairs, vitals: n.vitals,
-		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(),
+		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(), certificates: n.certificates(),
 	}
 	return admin.New(admin.Config{
 		Reader: n.data.Reader, MultiTenant: n.settings.MultiTenancy.Enabled,
@@ -266,6 +263,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
 		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
 		Backups: n.archive.backups, Archives: n.archive.mount, Metrics: n.use.reports, TokensRequired: n.listeners.access.Required,
+		TryCertificates: n.certificates().tryNow,
 	})
 }
 

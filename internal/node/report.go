@@ -44,6 +44,8 @@ type reporter struct {
 	vitals     *vitals.Recorder
 	reloads    *reloadMetrics
 	tokens     *access.LiveFile
+
+	certificates certificates
 }
 
 // report returns what the node says about itself, for the list of problems.
@@ -66,7 +68,7 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 		r.Dropped[id] = problems.Drops(drops)
 	}
 	r.Capacity = capacityReport(p.open, p.meta)
-	certificates{*p.settings}.report(&r)
+	p.certificates.report(&r)
 	p.reportTokens(&r)
 	return r
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -36,7 +37,7 @@ type StopVerdict struct {
 
 // Obstacle is a group of sets that need a node for the same reason.
 type Obstacle struct {
-	// Sets has 0 for the metadata group.
+	// Sets has 0 for the metadata group. It is empty if the obstacle is that the node could not return.
 	Sets []quorate.ReplicaSetID `json:"sets"`
 	Why  string                 `json:"why"`
 	// Lasting means that the sets have too few replicas by design, so waiting does not help.
@@ -53,6 +54,8 @@ type standing struct {
 	Meta bool `json:"meta"`
 	// Led are the groups that the node leads.
 	Led []lifecycle.Followers `json:"led"`
+	// Certificates has the faults of the node's certificates, by listener.
+	Certificates map[string]problems.CertificateFault `json:"certificates,omitempty"`
 }
 
 // reservation says whether this node was allowed to stop. It is kept in memory on purpose:
@@ -92,6 +95,8 @@ type stopAPI struct {
 	metadata MetadataGroup
 	local    Replicas
 	stopping func() bool
+
+	tryCertificates func(context.Context) map[string]problems.CertificateFault
 
 	reservation reservation
 }
@@ -166,6 +171,9 @@ func (a *stopAPI) standings(ctx context.Context, m *metasvc.Map) map[string]stan
 }
 
 func (a *stopAPI) standing(ctx context.Context) standing {
+	trying, cancel := context.WithTimeout(ctx, askTimeout/4) // a node that answers too late counts as down
+	defer cancel()
+	certificates := a.tryCertificates(trying)
 	full := a.local.Exhausted()
 	s := standing{Usable: make(map[quorate.ReplicaID]bool), Led: a.local.Followers(ctx), Meta: a.metadata.Controller() != nil && !full}
 	for _, r := range a.local.Sets() {
@@ -178,6 +186,7 @@ func (a *stopAPI) standing(ctx context.Context) standing {
 			s.Usable[r.Replica] = true
 		}
 	}
+	s.Certificates = certificates
 	s.Stopping = a.stopping() || a.reservation.held()
 	return s
 }

@@ -66,7 +66,8 @@ func judge(node quorate.NodeID, groups []group, standings map[string]standing) S
 			}
 		}
 	}
-	verdict := StopVerdict{Node: node.Name, Obstacles: []Obstacle{}}
+	verdict := StopVerdict{Node: node.Name, Obstacles: certificateObstacles(node, standings)}
+	verdict.Wait = len(verdict.Obstacles) > 0
 	for _, g := range groups {
 		why, lasting := j.obstacle(g)
 		if why == "" {

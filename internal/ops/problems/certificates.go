@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/shelltext"
@@ -11,6 +12,20 @@ import (
 
 // expiresSoon is how long before it expires a certificate has to be replaced.
 const expiresSoon = 7 * 24 * time.Hour
+
+// The listeners that can have certificates, as reports and metrics name them.
+const (
+	HTTPListener = "http"
+	PeerListener = "peer"
+)
+
+// CertificateFault says why the certificates of a listener do not work. It is zero if they do.
+type CertificateFault struct {
+	// InUse is about those that new connections get.
+	InUse string `json:"in_use,omitempty"`
+	// OnDisk is about changed files that the node has rejected. A restart would load them.
+	OnDisk string `json:"on_disk,omitempty"`
+}
 
 // CertificateFile has the certificate of a listener that expires first, or that cannot be read.
 type CertificateFile struct {
@@ -24,22 +39,19 @@ func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time
 	if left > expiresSoon {
 		return
 	}
-	kind, who := "certificate", "clients"
+	kind, who := "certificate", usersOf(listener)
 	if file.CA {
 		kind = "CA certificate"
-	}
-	if listener == "peer" {
-		who = "other nodes"
 	}
 	subject := fmt.Sprintf("The %s of %s for %s", kind, n.ID.Name, who)
 	p := Problem{
 		ID: "certificate/" + listener + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name}, Since: expires.Add(-expiresSoon),
 		What:    subject + " expires in " + days(left),
 		Effect:  fmt.Sprintf("Nobody notices it yet. From %s on, connections with %s fail.", expires.UTC().Format("2006-01-02 15:04"), who),
-		Todo:    fmt.Sprintf("Renew the %s in %s. New connections use it at once, without a restart.", kind, cmp.Or(file.Path, "its file")),
+		Todo:    fmt.Sprintf("Renew the %s in %s. New connections use it within seconds, without a restart.", kind, cmp.Or(file.Path, "its file")),
 		Command: "openssl storeutl -noout -text -certs " + shelltext.Word(cmp.Or(file.Path, "FILE")), // x509 shows only the first of a chain
 	}
-	if file.CA && listener == "peer" {
+	if file.CA && listener == PeerListener {
 		p.Todo += " If the CA gets a new key, keep both CAs in peer.ca_file until all nodes have new certificates."
 	}
 	switch {
@@ -51,4 +63,42 @@ func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time
 		p.Effect = fmt.Sprintf("New connections with %s fail.", who)
 	}
 	f.add(p)
+}
+
+func (f *finder) certificateFault(n *metasvc.Node, listener string, expires time.Time, fault CertificateFault) {
+	const (
+		todo    = "Correct the files as the reason says. The node uses them within seconds, without a restart."
+		command = "openssl storeutl -noout -text -certs FILE"
+	)
+	who := usersOf(listener)
+	if fault.OnDisk != "" {
+		f.add(Problem{
+			ID: "certificate-on-disk/" + listener + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
+			What:   fmt.Sprintf("The changed certificate files of %s for %s would not work", n.ID.Name, who),
+			Effect: fmt.Sprintf("The node goes on with the earlier ones. After a restart, connections with %s would fail.", who),
+			Self:   "The reason is: " + strings.ReplaceAll(fault.OnDisk, "\n", "; "), Todo: todo, Command: command,
+		})
+	}
+	if fault.InUse == "" || !expires.After(f.Now) { // an expiry is a problem of its own
+		return
+	}
+	p := Problem{
+		ID: "certificate-in-use/" + listener + "/" + n.ID.String(), Level: Broken, Nodes: []string{n.ID.Name},
+		What:   fmt.Sprintf("The certificate of %s for %s does not work", n.ID.Name, who),
+		Effect: fmt.Sprintf("New connections with %s fail.", who),
+		Self:   "The reason is: " + fault.InUse, Todo: todo, Command: command,
+	}
+	if listener == PeerListener && len(f.Map.Nodes()) == 1 {
+		p.Level = Attention
+		p.Effect = "Nobody notices it yet, but no other node could join."
+	}
+	f.add(p)
+}
+
+// usersOf says who connects to a listener.
+func usersOf(listener string) string {
+	if listener == PeerListener {
+		return "other nodes"
+	}
+	return "clients"
 }

@@ -46,11 +46,13 @@ type Report struct {
 	Unserved *Unserved `json:"unserved,omitempty"`
 	// Held are the sets whose replica on the node neither votes nor counts, and why.
 	Held map[quorate.ReplicaSetID]string `json:"held,omitempty"`
-	// Certificates has, for each listener with TLS, when its certificate expires. It is the zero
-	// time if the files cannot be read.
+	// Certificates has, for each listener with TLS, when its certificate in use expires. Nodes of
+	// 0.5.0 and earlier go by the files, and report the zero time if those cannot be read.
 	Certificates map[string]time.Time `json:"certificates,omitempty"`
 	// CertificateFiles says which certificate that is. Nodes of earlier releases leave it out.
 	CertificateFiles map[string]CertificateFile `json:"certificate_files,omitempty"`
+	// CertificateFaults says what else is wrong with them. Nodes of 0.5.0 and earlier leave it out.
+	CertificateFaults map[string]CertificateFault `json:"certificate_faults,omitempty"`
 	// Refused are files of settings that are not in effect.
 	Refused []RefusedFile `json:"refused,omitempty"`
 	// DiskHangs means that a write to a log is stuck.
@@ -113,6 +115,7 @@ func (f *finder) reports() {
 		}
 		for _, listener := range slices.Sorted(maps.Keys(r.Certificates)) {
 			f.certificate(n, listener, r.Certificates[listener], r.CertificateFiles[listener])
+			f.certificateFault(n, listener, r.Certificates[listener], r.CertificateFaults[listener])
 		}
 		for _, file := range r.Refused {
 			f.add(Problem{
