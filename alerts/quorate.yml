@@ -227,6 +227,15 @@ groups:
       description: "The certificate of the {{ $labels.listener }} listener of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratecertificateexpiring
 
+  - alert: QuorateCertificateUnusable
+    expr: quorate_certificate_usable == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A certificate does not work.
+      description: "The certificates ({{ $labels.source }}) of the {{ $labels.listener }} listener of {{ $labels.instance }} do not work (value {{ $value }}). Correct them before the node restarts."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratecertificateunusable
+
   - alert: QuorateTenantRefused
     expr: |
       sum by (cluster, tenant) (rate(quorate_tenant_refused_samples_total[15m]))

@@ -731,3 +731,19 @@ tests:
   - {series: 'quorate_restore_on_hold{instance="a"}', values: '0x48'}
   promql_expr_test:
   - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[4h]))', eval_time: 4h, exp_samples: []}
+# One node has rejected a renewal. On another, the key arrives a minute after its certificate.
+- name: QuorateCertificateUnusable
+  interval: 1m
+  input_series:
+  - {series: 'quorate_certificate_usable{instance="a", listener="peer", source="in_use"}', values: '1x15'}
+  - {series: 'quorate_certificate_usable{instance="a", listener="peer", source="on_disk"}', values: '1 0x14'}
+  - {series: 'quorate_certificate_usable{instance="b", listener="peer", source="on_disk"}', values: '1x14 0'}
+  alert_rule_test:
+  - alertname: QuorateCertificateUnusable
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: {severity: warning, instance: a, listener: peer, source: on_disk}
+      exp_annotations:
+        summary: A certificate does not work.
+        description: "The certificates (on_disk) of the peer listener of a do not work (value 0). Correct them before the node restarts."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratecertificateunusable
