@@ -23,7 +23,11 @@ func TestMutants(t *testing.T) {
 			if run.code == 0 || !found {
 				t.Fatalf("no violation was found; exit code %d:\n%s%s", run.code, run.stdout, run.stderr)
 			}
-			t.Logf("found under fault %d:%s", strings.Count(run.stdout, " "+nextFault), firstLine([]byte(finding)))
+			faults := strings.Count(run.stdout, " "+nextFault) - 1 // the first step only writes
+			if faults == 0 {
+				t.Fatalf("the run failed before its first fault, which says nothing about the guard:\n%s%s", run.stdout, run.stderr)
+			}
+			t.Logf("found under fault %d:%s", faults, firstLine([]byte(finding)))
 		})
 	}
 }
