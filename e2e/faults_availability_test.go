@@ -67,9 +67,7 @@ func (r *trial) endure(in incident) {
 		in.before = r.nodes
 	}
 	placed := r.layout(in.before[0])
-	for _, s := range in.before {
-		r.await(s.name()+" to take a probe", func() error { return probeClient{name: s.name(), base: s.url("")}.write(r.t.Context()) })
-	}
+	r.awaitProbes(in.before...)
 	up := without(r.nodes, in.down...)
 	r.breakLinks(in.links)
 	began, limit := time.Now(), availableWithin

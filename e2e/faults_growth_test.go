@@ -47,7 +47,7 @@ func growthFaults() []fault {
 // addSpares lists a further node in the zone of each of some nodes, and returns them. They do not run yet.
 func (r *trial) addSpares(beside ...*server) []*server {
 	if r.spares == nil {
-		r.spares = newClusterOn(r.t, r.hosts, r.nodes[0].binary, faultSettings, 1, 2, 3, 4, 5, 6, 7).nodes[faultReplicas:]
+		r.spares = r.newCluster(r.nodes[0].binary, 1, 2, 3, 4, 5, 6, 7).nodes[faultReplicas:]
 		for _, s := range r.spares {
 			s.args = slices.DeleteFunc(s.args, func(arg string) bool { return strings.HasPrefix(arg, "--cluster.expect=") })
 			r.equip(s)
@@ -223,6 +223,36 @@ func (r *trial) growUnderAFault() {
 		},
 	})
 	r.reconnect()
+	r.heal()
+	r.shrinkToThree()
+}
+
+// drainToAFullNode drains a node whose replicas fit nowhere. The moves must wait and say why, and
+// go on when there is space.
+func (r *trial) drainToAFullNode() {
+	a, b, c := r.pick()
+	target := r.addSpares(b)[0]
+	free := r.disks[target].fill(r.t, 400<<20)
+	r.start(target)
+	r.await("the new node", r.allReady)
+	r.restartReaders()
+	onTarget := func(members []string) bool { return slices.Contains(members, target.name()) }
+
+	r.awaitCtl(a, "nodes", "drain", b.name())
+	let(r.t, 15*time.Second)
+	r.awaitWrites(a, b, c)
+	r.expect(!slices.ContainsFunc(r.layout(a).sets, onTarget), "%s has got a replica, although its disk is full", target.name())
+	moves := r.run(a, "ctl", "sets", "moves").stdout
+	r.expect(strings.Contains(moves, "space"), "the moves do not say that they wait for space:\n%s", moves)
+
+	free()
+	r.await("the moves to go on", func() error {
+		if sets := r.layout(a).sets; !slices.ContainsFunc(sets, onTarget) {
+			return fmt.Errorf("the sets are on %v", sets)
+		}
+		return nil
+	})
+	r.awaitCtl(a, "nodes", "undrain", b.name())
 	r.heal()
 	r.shrinkToThree()
 }

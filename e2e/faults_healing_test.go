@@ -108,6 +108,7 @@ type listedReplica struct {
 	Set, Replica       uint64
 	Node, Role, Broken string
 	Leader             bool
+	Term               int
 	Applied            uint64 `json:"applied_index"`
 }
 

@@ -39,7 +39,10 @@ func allFaults() []fault {
 		{wrongClock, "behind", func(r *trial) { r.skewClock(-1, false) }},
 		{wrongClock, "ahead, with a restart", func(r *trial) { r.skewClock(+1, true) }},
 		{wrongClock, "behind, with a restart", func(r *trial) { r.skewClock(-1, true) }},
-	}, slices.Concat(linkFaults(), operatorFaults(), disasters(), dayFaults(), deletionFaults(), archiveFaults(), objectFaults(), growthFaults())...)
+	}, slices.Concat(
+		impairmentFaults(), herdFaults(), linkFaults(), operatorFaults(), disasters(),
+		dayFaults(), deletionFaults(), archiveFaults(), objectFaults(), growthFaults(),
+	)...)
 }
 
 func (r *trial) start(nodes ...*server) {
@@ -47,6 +50,13 @@ func (r *trial) start(nodes ...*server) {
 	for _, s := range nodes {
 		s.start(r.t)
 	}
+}
+
+// stop ends a node cleanly.
+func (r *trial) stop(s *server) {
+	r.note("stop %s", s.name())
+	code, _ := s.terminate(r.t)
+	r.expect(code == 0, "%s stops with exit code %d", s.name(), code)
 }
 
 // kill ends nodes at the same time.
@@ -245,7 +255,7 @@ func (v *volume) fill(t *testing.T, leave int64) (free func()) {
 	if err := syscall.Fstatfs(int(f.Fd()), &stat); err != nil {
 		t.Fatal(err)
 	}
-	size := int64(stat.Bavail)*stat.Bsize - leave
+	size := int64(stat.Bavail)*stat.Frsize - leave
 	if leave == 0 {
 		size *= 2 // it takes what there is
 	}

@@ -106,7 +106,7 @@ func (r *trial) move(count int) {
 
 // copiesOf makes nodes on other hosts from snapshots. They have each other's addresses to join.
 func (r *trial) copiesOf(snapshots []snapshot) (copies []*server) {
-	beside := newClusterOn(r.t, r.hosts, r.nodes[0].binary, faultSettings, copyHost, copyHost+1, copyHost+2)
+	beside := r.newCluster(r.nodes[0].binary, copyHost, copyHost+1, copyHost+2)
 	for _, taken := range snapshots {
 		s := beside.nodes[r.host(taken.of)-1]
 		s.args = append(s.args, "--archive.url="+r.archiveURL())

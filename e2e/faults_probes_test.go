@@ -66,6 +66,13 @@ func observe(ctx context.Context, nodes []*server, written *server, began time.T
 	}
 }
 
+// awaitProbes has each of some nodes store its series, so that later probes can query them.
+func (r *trial) awaitProbes(nodes ...*server) {
+	for _, s := range nodes {
+		r.await(s.name()+" to take a probe", func() error { return probeClient{name: s.name(), base: s.url("")}.write(r.t.Context()) })
+	}
+}
+
 // probeClient is a client of one node.
 type probeClient struct {
 	name, base string
@@ -116,8 +123,16 @@ func (p probeClient) ready(ctx context.Context) error {
 	return err
 }
 
-// write sends a sample of each of the node's own series. Random values keep the request large.
 func (p probeClient) write(ctx context.Context) error {
+	body, err := p.newSamples()
+	if err != nil {
+		return err
+	}
+	return p.send(ctx, body)
+}
+
+// newSamples returns a request with a sample of each of the node's own series. Random values keep it large.
+func (p probeClient) newSamples() ([]byte, error) {
 	message, now := prompb.WriteRequest{Timeseries: make([]prompb.TimeSeries, probeSeries)}, time.Now()
 	random := rand.New(rand.NewPCG(uint64(now.UnixNano()), 0))
 	for i := range message.Timeseries {
@@ -125,9 +140,11 @@ func (p probeClient) write(ctx context.Context) error {
 		message.Timeseries[i].Samples[0].Value = random.Float64()
 	}
 	body, err := message.Marshal()
-	if err == nil {
-		_, err = p.call(ctx, http.MethodPost, "/api/v1/write", snappy.Encode(nil, body))
-	}
+	return snappy.Encode(nil, body), err
+}
+
+func (p probeClient) send(ctx context.Context, body []byte) error {
+	_, err := p.call(ctx, http.MethodPost, "/api/v1/write", body)
 	return err
 }
 

@@ -107,7 +107,7 @@ func (r *trial) checkPromises(s *server, ended time.Time) {
 
 // drill restores the archive on a spare host. That must have all that was promised before a time.
 func (r *trial) drill(promised time.Time, flags ...string) {
-	s := newClusterOn(r.t, r.hosts, r.nodes[0].binary, faultSettings, restoreHost).nodes[0]
+	s := r.newCluster(r.nodes[0].binary, restoreHost).nodes[0]
 	s.args = slices.Concat(s.args, []string{"--archive.url=" + r.archiveURL(), "--restore.from=" + r.archiveURL()}, flags)
 	r.keepLogs(s, "restored")
 	s.start(r.t)

@@ -133,6 +133,8 @@ func (o *operator) attend() error {
 	case len(down) > 0 && (o.recovered || asksForNodes(list, len(down))):
 		o.harm.replaced = true
 		o.start(down...)
+	case len(down) == 0 && onlyImpairments(list):
+		o.restartCleanly(o.named(list[0].Nodes[0]))
 	default: // the commands take turns
 		slices.SortStableFunc(list, func(a, b statusProblem) int { return o.ranAt[a.Command].Compare(o.ranAt[b.Command]) })
 		for _, p := range list {
@@ -142,6 +144,22 @@ func (o *operator) attend() error {
 		}
 	}
 	return fmt.Errorf("%s says %v", o.at.name(), list)
+}
+
+func onlyImpairments(list []statusProblem) bool {
+	return !slices.ContainsFunc(list, func(p statusProblem) bool { return !strings.HasPrefix(p.ID, "impaired/") })
+}
+
+// restartCleanly ends a node's time as an impaired one, as the status offers. After three kills,
+// that time can last for ten minutes.
+func (o *operator) restartCleanly(s *server) {
+	action := "restart " + s.name()
+	if _, done := o.ranAt[action]; done {
+		return
+	}
+	o.ranAt[action] = time.Now()
+	o.stop(s)
+	o.start(s)
 }
 
 // asksForNodes tells whether the status misses so many nodes, and wants no recovery first.
@@ -172,9 +190,7 @@ func (o *operator) restoreMetadata(p statusProblem) {
 		return
 	}
 	s := o.machineOf(command)
-	o.note("stop %s", s.name())
-	code, _ := s.terminate(o.t)
-	o.expect(code == 0, "%s stops with exit code %d", s.name(), code)
+	o.stop(s)
 	o.restored = o.execute(command)
 	o.expect(o.restored, "the status prints a command that fails: %s", command)
 	o.start(s)

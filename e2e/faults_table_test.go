@@ -88,7 +88,7 @@ func (r *trial) conclude(b *table) {
 	} else if err := found.tooLittle(acked, time.Since(b.began)); err != nil {
 		r.t.Error(err)
 	}
-	r.note("result:\n\n%s", b.format(acked, found, r.gaps))
+	r.note("result:\n\n%s\n%s", b.format(acked, found, r.gaps), formatSlowdowns(r.slowdowns))
 	if !r.t.Failed() {
 		r.must(os.RemoveAll(r.folder))
 		return

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testing/testcerts"
 )
 
 const (
@@ -26,8 +28,8 @@ raft: {segment_bytes: 256KiB}
 buckets: {shards: 2, future_bound: 2h}
 storage: {trash_keep: 1m}
 archive: {every: 3s}
-http: {allow_insecure: true, enable_admin_api: true}
-peer: {allow_insecure: true}
+http: {allow_insecure: true, enable_admin_api: true, web_config_file: web.yml}
+peer: {cert_file: node.pem, key_file: node.key, ca_file: ca.pem}
 `
 	faultShards = 2 // as in faultSettings
 	// faultReplicas is also the usual number of nodes.
@@ -57,11 +59,13 @@ type trial struct {
 	random      *rand.Rand
 	folder      string // of logs and history
 	hosts       *hosts
+	authority   *testcerts.Pair // signs the certificates of all nodes
 	disks       map[*server]*volume
 	zones       map[*server]string
 	spares      []*server // the fourth to the seventh node
 	undoLinks   []func()  // repair the links that are broken
 	gaps        gapTable
+	slowdowns   []slowdown
 	archive     *volume
 	load        *load   // of the present
 	past        *writer // of past days
@@ -127,7 +131,7 @@ func setting[T any](t *testing.T, name string, otherwise T, parse func(string) (
 func buildEdited(t *testing.T, edits []edit) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "quorate")
-	build(t, "..", "go", "build", "-overlay", writeOverlay(t, edits), "-o", path, "./cmd/quorate")
+	build(t, "..", "go", "build", "-ldflags=-s", "-overlay", writeOverlay(t, edits), "-o", path, "./cmd/quorate")
 	return path
 }
 
@@ -175,7 +179,8 @@ func newTrial(t *testing.T, binary string, seed uint64) *trial {
 	}
 	r := &trial{t: t, random: rand.New(rand.NewPCG(seed, 1)), folder: folder, hosts: newHosts(t, restoreHost), disks: map[*server]*volume{}}
 	r.zones, r.gaps = map[*server]string{}, gapTable{}
-	r.cluster = newClusterOn(t, r.hosts, binary, faultSettings, 1, 2, 3)
+	r.authority = r.newAuthority()
+	r.cluster = r.newCluster(binary, 1, 2, 3)
 	r.archive = newVolume(t)
 	r.must(os.Mkdir(r.archiveDir(), 0o700))
 	for i, s := range r.nodes {

@@ -16,6 +16,7 @@ type server struct {
 	binary   string
 	dir      string // data directory and configuration
 	address  string
+	https    bool // whether address has TLS
 	admin    string
 	peer     string   // of the port between nodes
 	args     []string // more of them
@@ -67,7 +68,12 @@ func (s *server) command(args ...string) (string, []string) {
 	return "nsenter", append([]string{"--net=/run/netns/" + s.netns, s.binary}, args...)
 }
 
-func (s *server) url(path string) string { return "http://" + s.address + path }
+func (s *server) url(path string) string {
+	if s.https {
+		return "https://" + s.address + path
+	}
+	return "http://" + s.address + path
+}
 
 // adminURL is where the test reaches an admin endpoint.
 func (s *server) adminURL(path string) string {
