@@ -328,11 +328,15 @@ func (w *batchWriter) stored(t int64) {
 
 // floats applies the floats. It looks for runs outside the loop over the rows, which that would slow down.
 func (w *batchWriter) floats() error {
-	b, from := w.batch, 0
-	if len(b.StartTimestamps) > 0 {
-		return w.startedFloats()
+	b := w.batch
+	from, err := w.overtakenFloats()
+	if err != nil {
+		return err
 	}
-	for i := 0; i+leastRun < len(b.Series); i += tailRows {
+	if len(b.StartTimestamps) > 0 {
+		return w.startedFloats(from)
+	}
+	for i := from; i+leastRun < len(b.Series); i += tailRows {
 		for i+leastRun < len(b.Series) && b.Series[i] == b.Series[i+leastRun] {
 			if err := w.floatRows(from, i+1); err != nil {
 				return err

@@ -2,8 +2,46 @@ package tsdbshard
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
+
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/wire"
 )
+
+// overtakenFloats applies the late floats with which a batch begins, and returns their number. In a request
+// that was overtaken, that is all of them. Like floatRows, it looks at the time of a scrape only once.
+func (w *batchWriter) overtakenFloats() (int, error) {
+	b := w.batch
+	s := newestSample{kind: kindFloat}
+	var stored selection.Lifetime // the time of s
+	for i, row := range b.Series {
+		ref, t := w.ref(row), b.Timestamps[i]
+		known := w.st.table.row(ref)
+		if t >= known.time || known.flags&rowKindMask == uint32(kindNone) {
+			return i, nil
+		}
+		if i == 0 || t != s.time {
+			if !w.st.bounds.Range.Contains(t) {
+				return i, nil
+			}
+			w.stored(t)
+			s.time, stored = t, w.st.lifetimes.clock.Lifetime(t, t)
+		}
+		s.bits = math.Float64bits(b.Values[i])
+		if len(b.StartTimestamps) > 0 {
+			s.start = b.StartTimestamps[i]
+		}
+		w.st.makeRoom() // the row may end a stage of histograms
+		w.st.lifetimes.add(ref, stored)
+		w.noteLate(b.NumberOf(wire.SectionFloats, i))
+		if err := w.addLate(ref, &s, nil); err != nil {
+			return i, fmt.Errorf("float row %d: %w", i, err)
+		}
+		w.result.Floats++
+	}
+	return len(b.Series), nil
+}
 
 // addLate stages a sample that is older than its series' newest. histogram is its encoding, or nil for
 // a float. If a staged sample has the same timestamp, nothing changes, since the first one wins.

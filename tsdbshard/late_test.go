@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // histogramWith returns a histogram with the same count in each of some buckets.
@@ -76,6 +77,28 @@ func TestADeleteEndsAMemcacheThatHasOnlyLateSamples(t *testing.T) {
 	r.write(oneFloat(40, 2))
 	r.delete(0, 99, named("a"))
 	require.Empty(t, r.dumpNow(1)[1].samples)
+}
+
+func TestAnOvertakenRequestIsAppliedAsByTheModel(t *testing.T) {
+	a, b := metricA(), metricB()
+	for name, request := range map[string]*batchBuilder{
+		"all late":      batchOf(1, 1).float(a, -50_000, 1).floatWithStart(a, 30, 7, 2).float(a, 30, 3),
+		"out of bounds": batchOf(1, 1).float(a, -50_000, 1).float(a, -200_000, 2).float(a, 30, 3),
+		"the newest":    batchOf(1, 1).float(a, -50_000, 1).float(a, 50, 2),
+		"a new series":  batchOf(1, 1).float(a, -50_000, 1).floatWithStart(b, -50_000, 7, 2),
+	} {
+		t.Run(name, func(t *testing.T) {
+			bounds := openRange(-100_000, 100)
+			r, model := newRig(t, t.TempDir(), bounds), newModel(bounds)
+			for _, batch := range []*wire.Batch{oneFloat(50, 1), &request.Batch} {
+				require.Equal(t, model.apply(t, batch), r.write(batch)[0])
+			}
+			require.Equal(t, model.dump(1), r.dumpNow(1))
+			v := r.view()
+			defer v.Close()
+			require.Len(t, evaluate(t.Context(), t, v, kernel.Plan{Start: -50_000, End: -50_000, Step: 1, Window: 5}), 1, "the lifetime has grown")
+		})
+	}
 }
 
 func TestAnInstantQuerySeesALateSampleWithinTheTail(t *testing.T) {

@@ -7,14 +7,14 @@ import (
 	"github.com/quorate/quorate/internal/query/selection"
 )
 
-// startedFloats is floatRows for all floats of a batch with start timestamps, as OTLP sends them. It is
+// startedFloats is floatRows for the floats of a batch with start timestamps, as OTLP sends them. It is
 // a loop of its own, so that other batches do not pay for them.
-func (w *batchWriter) startedFloats() error {
+func (w *batchWriter) startedFloats(from int) error {
 	b, table, live := w.batch, w.st.table, w.st.live
 	s := newestSample{kind: kindFloat}
 	var stored selection.Lifetime // the time of s, once a sample with that time was stored
-	for i, row := range b.Series {
-		ref, t := w.ref(row), b.Timestamps[i]
+	for i := from; i < len(b.Series); i++ {
+		ref, t := w.ref(b.Series[i]), b.Timestamps[i]
 		known := table.row(ref)
 		isNewTime := stored == 0 || t != s.time
 		usual := uint32(kindFloat)
