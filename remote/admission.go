@@ -41,6 +41,9 @@ const (
 	// processorBytes of requests keep a processor busy for about a tenth of a second. More of them at once
 	// only lengthen the queues of Go's scheduler and of Raft, which know no priorities.
 	processorBytes = 64 << 20
+	// processorTime is for how long a request counts against the processors. One that takes longer most
+	// likely waits for a slow disk, a seal or a leader, and should not keep others out.
+	processorTime = 250 * time.Millisecond
 	// connectionBytes is the memory of a waiting request's goroutines, and of the buffers of its connection.
 	connectionBytes = 32 << 10
 	// queueSlots is the size of each queue. It only sets the precision of a request's share.
@@ -76,6 +79,9 @@ type admission struct {
 	class    class
 	turn     fairqueue.Turn
 	admitted bool
+	// brief has the slots that expiry returns after processorTime. expiry is nil if there are none.
+	brief  fairqueue.Turn
+	expiry *time.Timer
 }
 
 func (h *Handler) newAdmission(name string, options *limits.Limits, of *holding) admission {
@@ -92,28 +98,50 @@ func (a *admission) try(cost int64, isCurrent func(since int64) bool) {
 	h := a.handler
 	a.cost, a.class = cost, classBacklog
 	if !h.config.FlushesLag() {
-		a.turn, a.admitted = h.queues.running[a.class].Try(a.demand())
+		a.tryQueue()
 	}
 	if !a.admitted && isCurrent(h.config.Now().Add(-currentAge).UnixMilli()) {
 		a.class = classCurrent
-		a.turn, a.admitted = h.queues.running[a.class].Try(a.demand())
+		a.tryQueue()
 	}
 }
 
-// demand returns what the request takes of its queue: the largest of its shares of the memory, of the
-// processors, and of the number of requests.
-func (a *admission) demand() fairqueue.Tenant {
-	h, t := a.handler, a.tenant
-	share := func(need, limit int64) int { return int(min(need*queueSlots/a.class.running(limit), queueSlots)) }
-	t.Slots = max(
-		share(a.cost, h.bytes.now()),
-		share(min(a.cost, partBytes), h.queues.processors*processorBytes), // a large request is stored part by part
-		share(1, int64(max(h.config.MaxConcurrent, defaultMaxConcurrent))),
-	)
-	if a.holding != nil { // a tenant whose writes hang must leave some slots to the others
-		t.Most = queueSlots / 4 * 3
+func (a *admission) tryQueue() {
+	d := a.demand()
+	if turn, ok := a.handler.queues.running[a.class].Try(d.Tenant); ok {
+		a.start(turn, d)
 	}
-	return t
+}
+
+// demand is what a request takes of its queue.
+type demand struct {
+	fairqueue.Tenant
+	// lasting are those of the slots that it keeps after processorTime.
+	lasting int
+}
+
+// demand returns the largest of the request's shares of the memory, of the number of requests, and of the processors.
+func (a *admission) demand() demand {
+	h, d := a.handler, demand{Tenant: a.tenant}
+	d.Most = queueSlots
+	if a.holding != nil { // a tenant whose writes hang must leave some slots to the others
+		d.Most = queueSlots / 4 * 3
+	}
+	share := func(need, limit int64) int { return int(min(need*queueSlots/a.class.running(limit), int64(d.Most))) }
+	ofMemory := share(a.cost, h.bytes.now())
+	ofRequests := share(1, int64(max(h.config.MaxConcurrent, defaultMaxConcurrent)))
+	ofProcessors := share(min(a.cost, partBytes), h.queues.processors*processorBytes) // a large request is stored part by part
+	d.lasting = max(ofMemory, ofRequests, 1)
+	d.Slots = max(d.lasting, ofProcessors)
+	return d
+}
+
+func (a *admission) start(turn fairqueue.Turn, d demand) {
+	a.turn, a.admitted = turn, true
+	if d.Slots > d.lasting {
+		a.turn, a.brief = turn.Split(d.lasting)
+		a.expiry = time.AfterFunc(processorTime, a.brief.End)
+	}
 }
 
 // waitingBudget returns the memory for the waiting requests of the request's class.
@@ -149,11 +177,12 @@ func (a *admission) wait(ctx context.Context, bytes int64) error {
 	if a.class == classBacklog && h.awaitFlushes(ctx) != nil {
 		return a.shed(ctx, "unflushed samples fill its memory")
 	}
-	turn, err := h.queues.running[a.class].Take(ctx, a.demand())
+	d := a.demand()
+	turn, err := h.queues.running[a.class].Take(ctx, d.Tenant)
 	if err != nil {
 		return a.shed(ctx, "this one was not admitted within "+timeout.String())
 	}
-	a.turn, a.admitted = turn, true
+	a.start(turn, d)
 	return nil
 }
 
@@ -170,6 +199,9 @@ func (a *admission) shed(ctx context.Context, why string) error {
 }
 
 func (a *admission) end() {
+	if a.expiry != nil && a.expiry.Stop() {
+		a.brief.End()
+	}
 	if a.admitted {
 		a.turn.End()
 	}

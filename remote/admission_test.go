@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/http/httptest"
@@ -43,7 +44,7 @@ func (a *stalledAppender) Append(_ context.Context, _ quorate.TenantID, req *wir
 	return wire.WriteResult{Floats: len(req.Timestamps)}, nil
 }
 
-// herd is a handler of 32 MiB whose appender stalls.
+// herd is a handler whose appender stalls. By default, it has 32 MiB.
 type herd struct {
 	*Handler
 	stalled *stalledAppender
@@ -52,7 +53,7 @@ type herd struct {
 
 func newHerd(t *testing.T, config Config) *herd {
 	t.Helper()
-	config.MaxInflightBytes = 32 << 20
+	config.MaxInflightBytes = cmp.Or(config.MaxInflightBytes, 32<<20)
 	a := &stalledAppender{resume: make(chan struct{})}
 	return &herd{newTestHandler(t, config, a), a, make(chan *httptest.ResponseRecorder, 1000)}
 }
@@ -141,6 +142,27 @@ func TestAStalledBacklogDoesNotHoldUpThatOfAnotherTenant(t *testing.T) {
 		require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, requestAt(atExampleTime())), "X-Scope-OrgID", "calm").Code)
 		require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, requestAt(anHourLater())), "X-Scope-OrgID", "storm").Code)
 		h.finish(t)
+	})
+}
+
+func TestOneLargeRequestDoesNotFillTheQueueOfAllTenants(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHerd(t, Config{MaxInflightBytes: 1 << 19, Now: anHourLater, Tenancy: tenancy.Config{Enabled: true, Header: "X-Scope-OrgID"}})
+		h.send(1, "X-Scope-OrgID", "storm")
+		require.Greater(t, h.InflightBytes(), classBacklog.running(h.bytes.limit))
+		require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, requestAt(atExampleTime())), "X-Scope-OrgID", "calm").Code)
+		h.finish(t)
+	})
+}
+
+func TestRequestsThatHangLeaveTheProcessorsToOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHerd(t, Config{MaxInflightBytes: 1 << 30, Now: anHourLater})
+		h.queues.processors = 1
+		h.send(100)
+		require.Less(t, h.stalled.entered.Load(), int64(100))
+		require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, requestAt(atExampleTime()))).Code)
+		require.Equal(t, map[int]int{http.StatusNoContent: 100}, h.finish(t))
 	})
 }
 

@@ -116,8 +116,11 @@ func (l *lease) give(n int64) {
 // release returns everything.
 func (l *lease) release() {
 	l.give(l.held.Load())
-	l.budget.beyond.CompareAndSwap(l, nil)
+	l.endExcess()
 }
+
+// endExcess lets another lease exceed the limit, if this one has.
+func (l *lease) endExcess() { l.budget.beyond.CompareAndSwap(l, nil) }
 
 // holdings are what the requests of each tenant hold together.
 type holdings struct {

@@ -307,6 +307,7 @@ func (h *Handler) admit(ctx context.Context, a *admission, v version, buf *buffe
 	default: // compressed, a body takes about a twentieth of the memory
 		buf.keepOnlyPacked()
 		held.give(decoded)
+		held.endExcess()
 		turn.End()
 		if err = a.wait(ctx, int64(cap(buf.packed.bytes))); err == nil {
 			turn, err = h.decompress(ctx, a.tenant, buf, held)

@@ -108,6 +108,11 @@ func (q *Queue) Take(ctx context.Context, t Tenant) (Turn, error) {
 	return Turn{}, ctx.Err()
 }
 
+// Split divides a turn into one with so many slots, and one with the rest. End both instead of it.
+func (t Turn) Split(slots int) (part, rest Turn) {
+	return Turn{t.queue, t.of, slots}, Turn{t.queue, t.of, t.slots - slots}
+}
+
 // End ends the turn and starts the next one.
 func (t Turn) End() {
 	t.queue.mu.Lock()
