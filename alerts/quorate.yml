@@ -82,6 +82,15 @@ groups:
       description: "A tenth of the writes takes more than {{ $value | humanizeDuration }}. Senders may fall behind."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesslow
 
+  - alert: QuorateWritesShed
+    expr: sum by (cluster) (rate(quorate_remote_write_shed_requests_total[5m])) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: The cluster is overloaded.
+      description: "Nodes have shed writes for 30 minutes. Senders retry, but may never catch up."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesshed
+
   - alert: QuorateDiskFilling
     expr: quorate_node_free_bytes and predict_linear(quorate_node_free_bytes[1d], 86400) < 0
     for: 1h

@@ -126,6 +126,21 @@ tests:
         summary: Writes fail.
         description: "50% of the otlp requests fail. Senders keep their samples and retry, but only for a while."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesfailing
+# In one cluster, the senders have caught up after 20 minutes.
+- name: QuorateWritesShed
+  interval: 1m
+  input_series:
+  - {series: 'quorate_remote_write_shed_requests_total{cluster="eu", class="backlog"}', values: '0+100x35'}
+  - {series: 'quorate_remote_write_shed_requests_total{cluster="us", class="backlog"}', values: '0+100x20 2000x14'}
+  alert_rule_test:
+  - alertname: QuorateWritesShed
+    eval_time: 35m
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: eu}
+      exp_annotations:
+        summary: The cluster is overloaded.
+        description: "Nodes have shed writes for 30 minutes. Senders retry, but may never catch up."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesshed
 # In one cluster, every write waits 0.4 s for a disk. In the other, one in twenty does.
 - name: QuorateWritesSlow
   interval: 1m
