@@ -1,0 +1,20 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/quorate/quorate/internal/tenant/haclaim"
+)
+
+// noteRetry reports a request that its sender has to repeat. The standby of an HA pair does not count,
+// since the other server delivers its samples.
+func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
+	if h.config.Retry == nil || errors.Is(err, haclaim.ErrStandby) {
+		return
+	}
+	if code := status(err); code == http.StatusTooManyRequests || code >= http.StatusInternalServerError {
+		h.config.Retry(ctx, tenant)
+	}
+}
