@@ -82,7 +82,8 @@ type gateway struct {
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
 	g.tenants = liveTenantNames(g.client, g.live)
-	appender := &access.MetricMetadataGuard{Next: g.withoutEchoes(), Reader: g.data.Reader, Now: g.options.Now, Logger: g.options.Logger}
+	watched := watchedAppender{next: g.withoutEchoes(), watcher: g.rules.backlog}
+	appender := &access.MetricMetadataGuard{Next: watched, Reader: g.data.Reader, Now: g.options.Now, Logger: g.options.Logger}
 	writes, err := remote.NewHandler(g.writeConfig(s), appender, g.tenants)
 	if err != nil {
 		return fmt.Errorf("write handler: %w", err)
@@ -150,6 +151,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		Wrote:        func(_ quorate.TenantID, samples int) { g.vitals.Wrote(samples) },
 		Refused:      func(_ context.Context, _ string, samples int, _ string) { g.vitals.Refused(samples) },
 		Ledger:       g.book,
+		Retry:        g.rules.noteRetry,
 		Merges:       &g.meter.Merges,
 		Limits: remote.LabelLimits{
 			MaxLabels:     s.Write.MaxLabelNames,

@@ -186,7 +186,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.rules.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run, n.use.keeper.Run} {
+	for _, run := range []func(context.Context){n.rules.backlog.Run, n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run, n.use.keeper.Run} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil

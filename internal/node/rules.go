@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/ruler/backlog"
 	"github.com/quorate/quorate/internal/ruler/notify"
 	"github.com/quorate/quorate/internal/ruler/ruledir"
 	"github.com/quorate/quorate/internal/tenant/access"
@@ -36,13 +37,16 @@ type ruleService struct {
 	port     *peer.Port
 	meta     *metanode.Service
 	handlers *liveHandlers
+	status   *status
 
-	ruler *ruler.Ruler
-	files *ruledir.Loader
+	backlog *backlog.Watcher
+	ruler   *ruler.Ruler
+	files   *ruledir.Loader
 }
 
 // open makes the ruler and the loader of files. They run when the handlers are built.
 func (s *ruleService) open(samples promql.Queryable, o Options) (err error) {
+	s.backlog = s.newBacklogWatcher(o)
 	if s.ruler, err = s.newRuler(samples, o); err != nil {
 		return fmt.Errorf("rules: %w", err)
 	}
@@ -75,6 +79,8 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 	return ruler.New(ruler.Config{
 		Metadata: s.meta.Client,
 		Self:     s.self,
+		Peers:    s.port,
+		Pending:  s.backlog.Pending,
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
 			return s.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
 		},
@@ -90,7 +96,7 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 
 // writeResults writes the results of a tenant's rules as a sender does.
 func (s *ruleService) writeResults(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error) {
-	return writepath.StoreSeries(ctx, s.handlers.Load().writes, tenant, series)
+	return writepath.StoreSeries(context.WithValue(ctx, ruleResults{}, true), s.handlers.Load().writes, tenant, series)
 }
 
 // rulesOf returns the rule groups of tenants that this node evaluates.

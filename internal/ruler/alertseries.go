@@ -32,10 +32,15 @@ func renamed(series labels.Labels, metric string) labels.Labels {
 	return labels.NewBuilder(series).Set(labels.MetricName, metric).Labels()
 }
 
+// alertsSeries returns the series of an active alert in alertsMetric.
+func alertsSeries(rule *rules.AlertingRule, a *rules.Alert) labels.Labels {
+	return labels.NewBuilder(seriesOf(rule, a.Labels, alertsMetric)).Set(stateLabel, a.State.String()).Labels()
+}
+
 // stateSeries returns all series that have the state of an active alert.
 func stateSeries(rule *rules.AlertingRule, a *rules.Alert) []labels.Labels {
 	forState := seriesOf(rule, a.Labels, forStateMetric)
-	series := []labels.Labels{forState, labels.NewBuilder(forState).Set(labels.MetricName, alertsMetric).Set(stateLabel, a.State.String()).Labels()}
+	series := []labels.Labels{forState, alertsSeries(rule, a)}
 	if !a.KeepFiringSince.IsZero() {
 		series = append(series, renamed(forState, keptMetric))
 	}

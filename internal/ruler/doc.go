@@ -9,4 +9,7 @@
 //     their interval, so that a group keeps its times when it moves to another node.
 //   - A group that has moved first restores its alerts from their stored state. Until that
 //     has succeeded it writes nothing and notifies nobody.
+//   - A group does not read samples that may be under way (package backlog), unless it has waited
+//     too long. Its alerts keep their state meanwhile.
+//   - A recording rule stores its results in the order of time, also those that it fills in.
 package ruler

@@ -41,6 +41,10 @@ type evaluation struct {
 	record atomic.Pointer[metasvc.RuleGroup]
 	// failure is nil while the group is healthy.
 	failure atomic.Pointer[Failure]
+	// recorded is the first evaluation that a recording rule lacks, in Unix nanoseconds. It is 0 if unknown.
+	recorded atomic.Int64
+	// updates counts the edits that wait for the manager.
+	updates atomic.Int32
 
 	updating sync.Mutex
 	// definition is what the manager loads in an update.
@@ -51,6 +55,9 @@ type evaluation struct {
 	group *rules.Group
 	// restored is set when the alerts have their stored state.
 	restored bool
+	progress progress
+	// wait measures the wait for the present backlog.
+	wait stopwatch
 	// unended has the series of each rule that the manager does not know, and so would not end.
 	unended map[*rules.AlertingRule][]labels.Labels
 	// at is the time of the running evaluation, and began when it really began. left are its
@@ -77,6 +84,8 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 		DefaultRuleQueryOffset: func() time.Duration { return defaultOffset },
 		Parser:                 ruleParser(),
 		Metrics:                r.unread,
+
+		RuleConcurrencyController: selection{e},
 	})
 	// After an update without groups, the manager leaves the restoring of alerts to restore.
 	if err := e.manager.Update(defaultInterval, nil, labels.EmptyLabels(), "", nil); err != nil {
@@ -98,6 +107,8 @@ func (e *evaluation) change(g *metasvc.RuleGroup) {
 }
 
 func (e *evaluation) update() {
+	e.updates.Add(1)
+	defer e.updates.Add(-1)
 	e.updating.Lock()
 	defer e.updating.Unlock()
 	g, evaluate := e.record.Load(), e.evaluate
@@ -126,27 +137,35 @@ func (e *evaluation) stop() {
 
 // mine reports whether this node still has to evaluate the group.
 func (e *evaluation) mine() bool {
-	if !e.ruler.config.Metadata.MapCurrent() {
-		return false
+	return e.ruler.config.Metadata.MapCurrent() && e.ruler.nodeOf(e.record.Load().ID) == e.ruler.config.Self
+}
+
+// nodeOf returns the node of a group, or zero. It reads the map, because follow may be behind.
+func (r *Ruler) nodeOf(id metasvc.RuleGroupID) quorate.NodeID {
+	groups := r.config.Metadata.Map().RuleGroups()
+	i, found := slices.BinarySearchFunc(groups, id, func(g *metasvc.RuleGroup, id metasvc.RuleGroupID) int { return cmp.Compare(g.ID, id) })
+	if !found {
+		return quorate.NodeID{}
 	}
-	groups := e.ruler.config.Metadata.Map().RuleGroups() // follow may be behind
-	i, found := slices.BinarySearchFunc(groups, e.record.Load().ID, func(g *metasvc.RuleGroup, id metasvc.RuleGroupID) int { return cmp.Compare(g.ID, id) })
-	return found && groups[i].Node == e.ruler.config.Self
+	return groups[i].Node
 }
 
 // evaluate evaluates the group at one of its times.
 func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time) {
 	if !e.mine() {
 		e.skip(g, errNoLease)
+		e.wait.stop()
 		return // the next evaluation counts what was missed
 	}
 	if !e.ruler.served(ctx, e.tenant) {
 		e.note(nil) // nobody wants its results
+		e.progress.skipTo(at.Add(g.Interval()))
 		return
 	}
-	if e.group != g {
+	if e.group != g || !e.restored {
 		e.group = g
 		clear(e.unended)
+		e.progress.follow(g, at)
 	}
 	if !e.restored {
 		if err := e.restore(ctx, g, at); err != nil {
@@ -158,12 +177,37 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 		}
 		e.restored = true
 	}
-	if last := g.GetLastEvalTimestamp(); !last.IsZero() {
-		e.ruler.metrics.missed.Add(max(0, float64(at.Sub(last)/g.Interval())-1))
+	if !e.awaitBacklog(ctx, at) {
+		return
 	}
-	e.at, e.began, e.left = at, time.Now(), g.Rules()
-	rules.DefaultEvalIterationFunc(ctx, g, at)
-	e.note(e.judge(g))
+	if !e.fill(ctx, at) {
+		e.evaluateIndependent(ctx, at)
+		return
+	}
+	e.note(e.run(ctx, g.Rules(), at))
+	e.ruler.metrics.missed.Add(float64(e.progress.complete(g, at)))
+	e.recorded.Store(e.progress.next(at.Add(g.Interval())).UnixNano())
+}
+
+// evaluateIndependent evaluates the alerting rules that need not wait for missed evaluations. The others
+// keep their alerts.
+func (e *evaluation) evaluateIndependent(ctx context.Context, at time.Time) {
+	e.skip(e.group, errFilling)
+	independent := e.independent()
+	for _, rule := range e.group.AlertingRules() {
+		if !slices.Contains(independent, rules.Rule(rule)) {
+			e.keepFiring(ctx, rule, at)
+		}
+	}
+	_ = e.run(ctx, independent, at) // each rule has its own error, and the group already has one
+}
+
+// run evaluates some rules of the group at the current one of its times, and returns the first failure.
+func (e *evaluation) run(ctx context.Context, selected []rules.Rule, at time.Time) error {
+	e.progress.resume(selected, at, e.group.Interval())
+	e.at, e.began, e.left = at, time.Now(), selected
+	rules.DefaultEvalIterationFunc(ctx, e.group, at)
+	return e.judge(e.group, selected)
 }
 
 // current returns the rule that is being evaluated, or nil after the last. The manager does not

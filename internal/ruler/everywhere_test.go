@@ -80,7 +80,7 @@ func TestGroupsThatNoNodeListsAreListedWithTheReason(t *testing.T) {
 	api.Register(mux)
 	for want, node := range map[string]quorate.NodeID{"no node has it": {}, "connection refused": metatest.Node("n2", 1)} {
 		group := &metasvc.RuleGroup{ID: 1, Tenant: tenant, Namespace: "n", RuleText: metasvc.RuleText{Name: "g", Text: groupWith("- {alert: A, expr: m}\n- {alert: B, expr: m}")}, Node: node, ModIndex: 1}
-		r, err := New(Config{Self: metatest.Node("n1", 1), Metadata: oneMap{group: group, world: w}})
+		r, err := New(Config{Self: metatest.Node("n1", 1), Metadata: oneMap{group: group, world: w}, Peers: port{world: w}})
 		if err != nil {
 			t.Fatal(err)
 		}

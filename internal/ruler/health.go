@@ -93,9 +93,9 @@ func setHealth(g *rules.Group, health rules.RuleHealth, err error) {
 	}
 }
 
-// judge counts the rules of a group that has just been evaluated, and returns its first failure.
-func (e *evaluation) judge(g *rules.Group) (err error) {
-	for _, rule := range g.Rules() {
+// judge counts the rules of a group that have just been evaluated, and returns the first failure.
+func (e *evaluation) judge(g *rules.Group, evaluated []rules.Rule) (err error) {
+	for _, rule := range evaluated {
 		result := "ok"
 		if rule.Health() == rules.HealthBad {
 			result = "failed"

@@ -10,13 +10,15 @@ import (
 type metrics struct {
 	evaluations *prometheus.CounterVec
 	missed      prometheus.Counter
+	filled      prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, of *Ruler) (*metrics, error) {
 	set := new(instruments.Set)
 	m := &metrics{
 		evaluations: set.CounterVec("quorate_rule_evaluations_total", "Evaluations of recording and alerting rules on this node, by result: ok or failed.", "result"),
-		missed:      set.Counter("quorate_rule_group_evaluations_missed_total", "Evaluations of rule groups that were skipped, because the one before took too long or the node had no current map."),
+		missed:      set.Counter("quorate_rule_group_evaluations_missed_total", "Evaluations of rule groups that did not take place on time, because of an outage, a move or a slow evaluation. They are counted when the group goes on."),
+		filled:      set.Counter("quorate_rule_group_evaluations_filled_total", "Missed evaluations of rule groups whose recording rules were filled in later."),
 	}
 	instruments.StartAtZero(m.evaluations, "ok", "failed")
 	set.GaugeFunc("quorate_rule_groups", "Rule groups that this node evaluates.", of.groups)

@@ -13,11 +13,23 @@ import (
 	"github.com/quorate/quorate/promql"
 )
 
+// minValidity is how long an Alertmanager keeps a firing alert at least, if it hears no more of it.
+// With Prometheus' 4 minutes, a short outage of the cluster would resolve all alerts. A rule that reads
+// no series keeps those 4 minutes: it is a watchdog, whose end is meant to report the outage.
+const minValidity = 15 * time.Minute
+
 // Notifier returns what delivers the alerts. The Ruler starts and closes it.
 func (r *Ruler) Notifier() *notify.Notifier { return r.notifier }
 
-// notify sends the alerts of one of the group's rules.
-func (e *evaluation) notify(ctx context.Context, expression string, alerts ...*rules.Alert) {
+// notify sends the alerts of the rule that is being evaluated.
+func (e *evaluation) notify(ctx context.Context, _ string, alerts ...*rules.Alert) {
+	if rule := e.current(); rule != nil {
+		e.send(ctx, rule, alerts)
+	}
+}
+
+// send sends alerts of one of the group's rules.
+func (e *evaluation) send(ctx context.Context, rule rules.Rule, alerts []*rules.Alert) {
 	if len(alerts) == 0 || !e.mine() {
 		return
 	}
@@ -27,7 +39,11 @@ func (e *evaluation) notify(ctx context.Context, expression string, alerts ...*r
 	}
 	link := ""
 	if base := e.ruler.config.ExternalURL; base != nil {
-		link = strings.TrimSuffix(base.String(), "/") + promql.Prefix + "/query?query=" + url.QueryEscape(expression)
+		link = strings.TrimSuffix(base.String(), "/") + promql.Prefix + "/query?query=" + url.QueryEscape(rule.Query().String())
+	}
+	var minEnd time.Time
+	if readsSeries(rule) {
+		minEnd = time.Now().Add(minValidity)
 	}
 	list := make([]*notifier.Alert, len(alerts))
 	for i, a := range alerts {
@@ -35,6 +51,8 @@ func (e *evaluation) notify(ctx context.Context, expression string, alerts ...*r
 		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: a.Annotations, GeneratorURL: link, StartsAt: start, EndsAt: a.ValidUntil}
 		if !a.ResolvedAt.IsZero() {
 			list[i].EndsAt = a.ResolvedAt
+		} else if a.ValidUntil.Before(minEnd) {
+			list[i].EndsAt = minEnd
 		}
 	}
 	e.ruler.send(e.tenant, tenant.Name, list)

@@ -40,7 +40,10 @@ type Metadata interface {
 type Config struct {
 	Metadata Metadata
 	// Self is this node.
-	Self quorate.NodeID
+	Self  quorate.NodeID
+	Peers Peers
+	// Pending returns the time from which on samples of a tenant may be under way, or zero if none are.
+	Pending func(tenant quorate.TenantID) time.Time
 	// Query evaluates an expression for a tenant.
 	Query func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error)
 	// Samples returns the samples of a tenant.
@@ -67,6 +70,7 @@ type Ruler struct {
 	unread   *rules.Metrics // of all rule managers: own ones take 150 KiB for each group
 	notifier *notify.Notifier
 	send     func(tenant quorate.TenantID, name string, alerts []*notifier.Alert) // by the notifier
+	outputs  outputs
 
 	mu sync.Mutex
 	// running are the groups that this node evaluates.
@@ -89,6 +93,7 @@ func New(config Config) (*Ruler, error) {
 		return nil, err
 	}
 	r.send = r.notifier.Send
+	r.handleRecorded()
 	return r, nil
 }
 
@@ -113,6 +118,7 @@ func (r *Ruler) Run(ctx context.Context) {
 
 // follow starts, changes and stops evaluations, so that those of this node's groups run.
 func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
+	r.outputs.trim(len(groups))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	mine, tenants := make(map[metasvc.RuleGroupID]bool), make(map[quorate.TenantID]bool)

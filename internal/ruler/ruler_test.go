@@ -43,6 +43,10 @@ type world struct {
 
 	// lost means that no node has a map lease, and hidden that nobody can name the tenant.
 	lost, hidden atomic.Bool
+	// full makes writes fail.
+	full atomic.Bool
+	// handlers has what answers the calls to each node.
+	handlers sync.Map
 	// query evaluates expressions. Nil finds one series for each.
 	query func(expression string, at time.Time) (upstream.Vector, error)
 	// last is the node that was given a group last.
@@ -55,13 +59,18 @@ type world struct {
 	told map[string]bool
 	// backwards are alerts that end before they start, which no Alertmanager takes.
 	backwards []string
+	// ends has when the Alertmanager resolves each alert, and expired those that it was told of again too late.
+	ends    map[string]time.Time
+	expired []string
+	// pending is the time from which on samples are under way.
+	pending time.Time
 	// broken makes reads of stored samples fail.
 	broken bool
 }
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	w := &world{Model: suitestore.NewModel(), told: make(map[string]bool)}
+	w := &world{Model: suitestore.NewModel(), told: make(map[string]bool), ends: make(map[string]time.Time)}
 	var err error
 	if w.writes, err = remote.NewHandler(remote.Config{}, w, oneTenant{}); err != nil {
 		t.Fatal(err)
@@ -77,12 +86,17 @@ func (oneTenant) EnsureTenant(context.Context, string) (quorate.TenantID, error)
 type oneMap struct {
 	Metadata
 	group *metasvc.RuleGroup
+	// all are the groups of all nodes, if there are others.
+	all   []*metasvc.RuleGroup
 	world *world
 }
 
 func (m oneMap) Map() *metasvc.Map {
 	s := clusterstate.New()
 	s.Index, s.Rules[m.group.ID] = 1, m.group
+	for _, g := range m.all {
+		s.Rules[g.ID] = g
+	}
 	return clusterstate.MapOf(s)
 }
 
@@ -117,11 +131,64 @@ func (w *world) stored(t *testing.T) func(expression string, at time.Time) (upst
 // evaluate gives a group to a node until stop is called.
 func (w *world) evaluate(t *testing.T, node, text string) (stop func()) {
 	t.Helper()
-	self := metatest.Node(node, 1)
-	group := &metasvc.RuleGroup{ID: 1, Tenant: tenant, Namespace: "node.yml", RuleText: metasvc.RuleText{Name: "g", Text: text}, ModIndex: 1}
-	group.Node = self
+	return w.start(t, oneMap{group: groupOn(node, 1, text), world: w})
+}
+
+// evaluateAll gives each group to a node of its own until stop is called.
+func (w *world) evaluateAll(t *testing.T, texts ...string) (stop func()) {
+	t.Helper()
+	var all []*metasvc.RuleGroup
+	for i, text := range texts {
+		all = append(all, groupOn(fmt.Sprint("n", i), metasvc.RuleGroupID(i+1), text))
+	}
+	var stops []func()
+	for _, group := range all {
+		stops = append(stops, w.start(t, oneMap{group: group, all: all, world: w}))
+	}
+	return func() {
+		for _, stop := range stops {
+			stop()
+		}
+	}
+}
+
+func groupOn(node string, id metasvc.RuleGroupID, text string) *metasvc.RuleGroup {
+	return &metasvc.RuleGroup{ID: id, Tenant: tenant, Namespace: "node.yml", RuleText: metasvc.RuleText{Name: "g", Text: text}, Node: metatest.Node(node, 1), ModIndex: 1}
+}
+
+// port connects a node to the others of its world.
+type port struct {
+	world *world
+	self  quorate.NodeID
+}
+
+type callHandler = func(context.Context, quorate.NodeID, []byte) ([]byte, error)
+
+func (p port) Handle(_ string, h callHandler) { p.world.handlers.Store(p.self, h) }
+
+func (p port) Call(ctx context.Context, to quorate.NodeID, _ string, request []byte) ([]byte, error) {
+	h, _ := p.world.handlers.Load(to)
+	return h.(callHandler)(ctx, p.self, request)
+}
+
+func (w *world) expect(from time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pending = from
+}
+
+func (w *world) expected(quorate.TenantID) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.pending
+}
+
+func (w *world) start(t *testing.T, m oneMap) (stop func()) {
+	t.Helper()
+	group := m.group
 	r, err := New(Config{
-		Self: self, Metadata: oneMap{group: group, world: w}, Logger: slog.New(slog.DiscardHandler), Write: w.write,
+		Self: group.Node, Metadata: m, Logger: slog.New(slog.DiscardHandler), Write: w.write,
+		Peers: port{w, group.Node}, Pending: w.expected,
 		Query: func(_ context.Context, _, expression string, at time.Time) (upstream.Vector, error) {
 			if w.query == nil {
 				return found(at, "a"), nil
@@ -153,6 +220,9 @@ func (w *world) Querier(ctx context.Context, of quorate.TenantID, mint, maxt int
 
 // Append reports rejected samples as the router does. The model only counts them.
 func (w *world) Append(ctx context.Context, of quorate.TenantID, r *wire.WriteRequest) (wire.WriteResult, error) {
+	if w.full.Load() {
+		return wire.WriteResult{}, quorate.Errorf(quorate.Unavailable, "the disk is full")
+	}
 	result, err := w.Model.Append(ctx, of, r)
 	if err == nil && result.Refused > 0 {
 		err = quorate.Errorf(quorate.Invalid, "%d samples have another value than the stored one", result.Refused)
@@ -178,6 +248,10 @@ func (w *world) notify(_ quorate.TenantID, _ string, alerts []*notifier.Alert) {
 		if !slices.Contains(w.sent, text) {
 			w.sent = append(w.sent, text)
 		}
+		if end, known := w.ends[text]; known && end.Before(time.Now()) && a.EndsAt.After(time.Now()) {
+			w.expired = append(w.expired, a.Name())
+		}
+		w.ends[text] = a.EndsAt
 		state := "firing"
 		if !a.EndsAt.After(time.Now()) {
 			state = "resolved at " + a.EndsAt.UTC().Format(time.TimeOnly)

@@ -29,10 +29,7 @@ func estimateStart(g *rules.Group, rule *rules.AlertingRule, a storedAlert) time
 	if due.After(a.seen) {
 		return time.Time{}
 	}
-	slot := g.EvalTimestamp(due.UnixNano())
-	if slot.Before(due) {
-		slot = slot.Add(g.Interval())
-	}
+	slot := slotFrom(g, due)
 	if slot.After(a.seen) { // the interval has changed
 		return a.seen
 	}

@@ -1,0 +1,132 @@
+package backlog
+
+import (
+	"maps"
+	"time"
+)
+
+const (
+	// MaxWait is the longest time for which a backlog is awaited.
+	MaxWait = 15 * time.Minute
+	// minOutage is the shortest interruption that counts. Senders bridge a shorter one at once.
+	minOutage = 3 * time.Second
+	// maxBackoff is the longest pause of a sender between two attempts, with some slack. That of
+	// vmagent is a minute plus a tenth, and that of Prometheus 5 s.
+	maxBackoff = 75 * time.Second
+	// batchDelay is the age up to which an arriving sample is no backlog. Prometheus batches for 5 s.
+	batchDelay = 10 * time.Second
+	// maxSilence is how long a sender may pause while it delivers a backlog without errors.
+	maxSilence = 30 * time.Second
+	// maxHeadStart is how much older than an interruption the samples of its backlog may be.
+	maxHeadStart = time.Minute
+)
+
+// hold says that samples from one time on are expected until another time.
+type hold struct{ from, until time.Time }
+
+// at returns the time of the oldest expected sample, or zero if the hold has ended.
+func (h hold) at(now time.Time) time.Time {
+	if now.After(h.until) {
+		return time.Time{}
+	}
+	return h.from
+}
+
+// backoff returns the time within which a sender tries again that has failed for a duration.
+// Senders double their pauses, so the next one is about as long as all earlier ones together.
+func backoff(failed time.Duration) time.Duration {
+	return min(failed+failed/4+5*time.Second, maxBackoff)
+}
+
+// interruption is a time in which writes have failed.
+type interruption struct{ began, ended time.Time }
+
+func (i interruption) length() time.Duration { return i.ended.Sub(i.began) }
+
+// recent reports whether old samples that arrive now count as its backlog. That lasts ten times its
+// length, in which a sender catches up that sends a tenth faster than it scrapes. A sender that
+// always lags looks the same, so it must not turn an election into a wait of MaxWait.
+func (i interruption) recent(now time.Time) bool {
+	return now.Sub(i.ended) <= backoff(i.length())+10*min(i.length(), MaxWait/10)
+}
+
+// senders is what one node knows of a tenant's senders.
+type senders struct {
+	interruption
+	// holds has hold.from by hold.until, in Unix seconds.
+	holds map[int64]time.Time
+	// position is the last that was seen of the backlog. It stands in for requests that are shed unread.
+	position hold
+	// shedding is the time in which requests were shed, and none was let through.
+	shedding interruption
+}
+
+// appended notes a request whose oldest relevant sample has the given time.
+func (s *senders) appended(now, oldest time.Time, failed bool) {
+	late := now.Sub(oldest) > batchDelay
+	if failed {
+		s.failed(now, oldest)
+	} else if late && s.recent(now) {
+		s.position = hold{from: oldest, until: now.Add(maxBackoff)}
+		s.add(hold{from: oldest, until: now.Add(min(backoff(s.length()), maxSilence))})
+	}
+}
+
+// shed notes a request that was rejected before its samples were read.
+func (s *senders) shed(now time.Time) {
+	if now.Sub(s.shedding.ended) > maxBackoff {
+		s.shedding.began = now
+	}
+	s.shedding.ended = now
+	s.failed(now, earlier(s.shedding.began, s.position.at(now)))
+}
+
+// failed notes that samples from a time on will be sent again.
+func (s *senders) failed(now, oldest time.Time) {
+	age := now.Sub(oldest)
+	if age < minOutage {
+		return
+	}
+	if s.pending(now).IsZero() && !s.recent(now) {
+		s.began = oldest
+	}
+	s.ended = now
+	s.add(hold{from: oldest, until: now.Add(backoff(age))})
+}
+
+// floor returns the time before which samples have nothing to do with an interruption.
+func (s *senders) floor(now time.Time) time.Time {
+	if s.recent(now) {
+		return s.began.Add(-maxHeadStart)
+	}
+	return now.Add(-maxHeadStart)
+}
+
+func (s *senders) add(h hold) {
+	s.holds[h.until.Unix()] = earlier(s.holds[h.until.Unix()], h.from)
+}
+
+// pending returns the time of the oldest expected sample, or zero.
+func (s *senders) pending(now time.Time) (oldest time.Time) {
+	maps.DeleteFunc(s.holds, func(until int64, _ time.Time) bool { return until < now.Unix() })
+	for _, from := range s.holds {
+		oldest = earlier(oldest, from)
+	}
+	return oldest
+}
+
+// settled reports whether there is nothing left to remember.
+func (s *senders) settled(now time.Time) bool {
+	return s.pending(now).IsZero() && !s.recent(now) && now.Sub(s.shedding.ended) > maxBackoff
+}
+
+// earlier returns the earlier of two times, of which zero means none.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() {
+		return b
+	}
+	if b.IsZero() || a.Before(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,111 @@
+package backlog
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
+)
+
+const (
+	methodBacklog = "rules.backlog"
+	// exchangeTimeout bounds the wait for other nodes. Their answers must be younger than minOutage then.
+	exchangeTimeout = time.Second
+	// reportLifetime is how long the holds of a node outlive it, while its senders look for another.
+	reportLifetime = maxSilence
+)
+
+// report has the holds of another node.
+type report struct {
+	received time.Time
+	holds    *nodeproto.BacklogReport
+}
+
+func (r report) expired(now time.Time) bool { return now.Sub(r.received) > reportLifetime }
+
+func (r report) pending(tenant quorate.TenantID, now time.Time) time.Time {
+	if r.expired(now) {
+		return time.Time{}
+	}
+	return timeOf(max(r.holds.GetAllTenants(), r.holds.GetTenants()[uint64(tenant)]), r.received)
+}
+
+// ageOf encodes a time for a node whose clock may differ. timeOf decodes it.
+func ageOf(t, now time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return max(1, now.Sub(t).Milliseconds())
+}
+
+func timeOf(age int64, now time.Time) time.Time {
+	if age <= 0 {
+		return time.Time{}
+	}
+	return now.Add(-time.Duration(age) * time.Millisecond)
+}
+
+// report returns this node's own holds. It never passes on those of others, which could circle for ever.
+func (w *Watcher) report() *nodeproto.BacklogReport {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := wallClock()
+	r := &nodeproto.BacklogReport{Served: ageOf(w.served, now), AllTenants: ageOf(w.returning.at(now), now), Tenants: make(map[uint64]int64)}
+	for tenant, s := range w.tenants {
+		if oldest := s.pending(now); !oldest.IsZero() {
+			r.Tenants[uint64(tenant)] = ageOf(oldest, now)
+		}
+	}
+	return r
+}
+
+// holds reports whether this node has holds of its own.
+func (w *Watcher) holds() bool {
+	r := w.report()
+	return r.GetAllTenants() > 0 || len(r.GetTenants()) > 0
+}
+
+// receive takes the report of another node.
+func (w *Watcher) receive(from quorate.NodeID, r *nodeproto.BacklogReport) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.reports[from] = report{received: wallClock(), holds: r}
+}
+
+// noteServed takes another node's Watcher.served.
+func (w *Watcher) noteServed(served time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if served.After(w.served) {
+		w.served = served
+	}
+}
+
+func (w *Watcher) handleReports() {
+	w.config.Peers.Handle(methodBacklog, nodeproto.Answer(func(_ context.Context, from quorate.NodeID, r *nodeproto.BacklogReport) (*nodeproto.BacklogReport, error) {
+		w.receive(from, r)
+		return w.report(), nil
+	}))
+}
+
+// exchange swaps reports with all nodes that answer. Those of 0.5.0 do not.
+func (w *Watcher) exchange(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	// Counted from before the call, a time that nodes pass back and forth never advances.
+	asked, own := wallClock(), w.report()
+	var calls sync.WaitGroup
+	for _, node := range w.config.Others() {
+		calls.Go(func() {
+			answer := new(nodeproto.BacklogReport)
+			err := nodeproto.Call(own, answer, func(b []byte) ([]byte, error) { return w.config.Peers.Call(ctx, node, methodBacklog, b) })
+			if err == nil {
+				w.receive(node, answer)
+				w.noteServed(timeOf(answer.GetServed(), asked))
+			}
+		})
+	}
+	calls.Wait()
+}

@@ -1,0 +1,178 @@
+package backlog
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+)
+
+// Peers are the other nodes.
+type Peers interface {
+	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
+	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
+}
+
+// Config has the parts of a node that a Watcher uses. The functions are called concurrently.
+type Config struct {
+	// Dir is the node's data directory.
+	Dir string
+	// Needed reports whether the cluster may have rules.
+	Needed func() bool
+	// Ready reports whether this node takes writes.
+	Ready func() bool
+	// Others returns the other nodes of the cluster.
+	Others func() []quorate.NodeID
+	Peers  Peers
+	Logger *slog.Logger
+}
+
+// Watcher follows the backlogs of the whole cluster on one node. It is safe for concurrent use.
+type Watcher struct {
+	config Config
+	marker marker
+	// watching is set while successful writes matter.
+	watching atomic.Bool
+
+	mu sync.Mutex
+	// ready is when this node was last ready.
+	ready time.Time
+	// served is the last time at which any node is known to have been ready, with no backlog of an
+	// outage to come. So a crash during a catch-up continues the outage. It is zero if unknown.
+	served time.Time
+	// outage is the last time in which no node was ready. returning lasts until all senders have
+	// noticed its end.
+	outage    interruption
+	returning hold
+	tenants   map[quorate.TenantID]*senders
+	reports   map[quorate.NodeID]report
+}
+
+// New creates a Watcher, which answers other nodes at once.
+func New(config Config) *Watcher {
+	w := &Watcher{
+		config: config, marker: marker(filepath.Join(config.Dir, markerName)),
+		tenants: make(map[quorate.TenantID]*senders), reports: make(map[quorate.NodeID]report),
+	}
+	w.served = w.marker.read()
+	w.handleReports()
+	return w
+}
+
+// Pending returns the time from which on samples of a tenant may be under way, or zero if none are.
+func (w *Watcher) Pending(tenant quorate.TenantID) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := wallClock()
+	oldest := w.returning.at(now)
+	if w.inOutageLocked(now) {
+		oldest = earlier(oldest, w.served.Add(-batchDelay))
+	}
+	if s := w.tenants[tenant]; s != nil {
+		oldest = earlier(oldest, s.pending(now))
+	}
+	for _, r := range w.reports {
+		oldest = earlier(oldest, r.pending(tenant, now))
+	}
+	return oldest
+}
+
+// wallClock returns the time without its monotonic part, which stands still in a suspended machine.
+func wallClock() time.Time { return time.Now().Round(0) }
+
+// inOutageLocked reports whether no node is known to have been ready for some time.
+func (w *Watcher) inOutageLocked(now time.Time) bool {
+	return !w.served.IsZero() && now.Sub(w.ready) > minOutage && now.Sub(w.served) > minOutage
+}
+
+// Run looks for outages and reports to the other nodes, until the context ends.
+func (w *Watcher) Run(ctx context.Context) {
+	tick := waiting.NewTicker(time.Second)
+	defer tick.Stop()
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	stored, warned, held := w.marker.read(), false, false
+	for {
+		var served time.Time
+		if w.config.Needed() {
+			served = w.check(ctx)
+			holds := w.holds()
+			if holds || held { // the last report withdraws the holds
+				calls.Go(func() { w.exchange(ctx) })
+			}
+			held = holds
+		} else {
+			w.forget()
+		}
+		if !served.Equal(stored) {
+			err := w.marker.write(served)
+			if err != nil && !warned {
+				w.config.Logger.Warn("time of the last service cannot be stored, so rules may misjudge the next restart", "err", err)
+			}
+			stored, warned = served, err != nil
+		}
+		if waiting.On(ctx, tick.C) != nil {
+			return
+		}
+	}
+}
+
+// check notices the end of an outage, and returns Watcher.served.
+func (w *Watcher) check(ctx context.Context) time.Time {
+	if w.wasAway() {
+		w.exchange(ctx) // if another node has served meanwhile, there was no outage
+	}
+	ready := w.config.Ready()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := wallClock()
+	if ready {
+		w.noteReadyLocked(now)
+	}
+	maps.DeleteFunc(w.tenants, func(_ quorate.TenantID, s *senders) bool { return s.settled(now) })
+	maps.DeleteFunc(w.reports, func(_ quorate.NodeID, r report) bool { return r.expired(now) })
+	w.watching.Store(len(w.tenants) > 0 || w.outage.recent(now))
+	return w.served
+}
+
+// wasAway reports whether this node has missed a check, or was not ready at the last.
+func (w *Watcher) wasAway() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return wallClock().Sub(w.ready) > minOutage/2
+}
+
+func (w *Watcher) noteReadyLocked(now time.Time) {
+	if w.inOutageLocked(now) {
+		w.outage = interruption{began: w.served, ended: now}
+		w.returning = hold{from: w.served.Add(-batchDelay), until: now.Add(backoff(w.outage.length()))}
+	}
+	w.ready = now
+	if !w.catchingUpLocked(now) {
+		w.served = now
+	}
+}
+
+// catchingUpLocked reports whether samples from the time of the last outage are still expected here.
+func (w *Watcher) catchingUpLocked(now time.Time) bool {
+	oldest := w.returning.at(now)
+	for _, s := range w.tenants {
+		oldest = earlier(oldest, s.pending(now))
+	}
+	return !oldest.IsZero() && oldest.Before(w.outage.ended)
+}
+
+// forget drops all that is known. The first rules of a cluster have no outage behind them.
+func (w *Watcher) forget() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.served, w.outage, w.returning = time.Time{}, interruption{}, hold{}
+	clear(w.tenants)
+	w.watching.Store(false)
+}

@@ -1,0 +1,178 @@
+package ruler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/rules"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/metasvc"
+)
+
+const (
+	// methodRecorded asks a node for evaluation.recorded of a group.
+	methodRecorded = "rules.recorded"
+	// maxSourceInterval is the longest interval of a group that others wait for. After a restart, a group
+	// rests for up to one interval.
+	maxSourceInterval = 5 * time.Minute
+)
+
+// source is another group whose results a group reads.
+type source struct {
+	id      metasvc.RuleGroupID
+	metrics []string
+	// recorded is the last answer of its node.
+	recorded time.Time
+}
+
+// sources returns the groups that this one must not overtake. There are none unless it recovers from an outage.
+func (e *evaluation) sources() (list []*source) {
+	if e.progress.outage.IsZero() {
+		return nil
+	}
+	selectors := selectorsOf(e.group.Rules()...)
+	for _, g := range e.ruler.config.Metadata.Map().RuleGroups() {
+		if g.Tenant != e.tenant || g.ID == e.record.Load().ID {
+			continue
+		}
+		if metrics := e.ruler.outputs.of(g); selectsAny(selectors, metrics) {
+			list = append(list, &source{id: g.ID, metrics: metrics})
+		}
+	}
+	return list
+}
+
+// awaitSources waits until the sources have made all evaluations that were due before a time. That is the
+// order without an outage. Groups that read each other take turns, since one of them is always due first.
+func (e *evaluation) awaitSources(ctx context.Context, sources []*source, slot, deadline time.Time) bool {
+	for _, s := range sources {
+		for s.recorded.Before(slot) {
+			s.recorded = e.ruler.askRecorded(ctx, s.id)
+			if s.recorded.Before(slot) && !e.pause(ctx, deadline) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// independent returns the alerting rules that read no results which are still to be filled in.
+func (e *evaluation) independent() (list []rules.Rule) {
+	var incomplete []string
+	for _, c := range e.progress.cursors {
+		incomplete = append(incomplete, e.group.Rules()[c.index].Name())
+	}
+	for _, s := range e.sources() {
+		incomplete = append(incomplete, s.metrics...)
+	}
+	for _, rule := range e.group.Rules() {
+		if _, alerts := rule.(*rules.AlertingRule); alerts && !selectsAny(selectorsOf(rule), incomplete) {
+			list = append(list, rule)
+		}
+	}
+	return list
+}
+
+// askRecorded returns the first evaluation that a group has yet to record. It is long ago if nobody knows.
+func (r *Ruler) askRecorded(ctx context.Context, id metasvc.RuleGroupID) time.Time {
+	node := r.nodeOf(id)
+	if node == r.config.Self || node == (quorate.NodeID{}) {
+		return time.Unix(0, r.recorded(id))
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var answer wrapperspb.Int64Value
+	call := func(b []byte) ([]byte, error) { return r.config.Peers.Call(ctx, node, methodRecorded, b) }
+	err := nodeproto.Call(wrapperspb.UInt64(uint64(id)), &answer, call)
+	if errors.As(err, new(interface{ NoHandler() bool })) {
+		return time.Now() // a node of 0.5.0 fills in nothing
+	}
+	if err != nil {
+		return time.Time{} // the caller asks again
+	}
+	return time.Unix(0, answer.GetValue())
+}
+
+func (r *Ruler) handleRecorded() {
+	r.config.Peers.Handle(methodRecorded, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, id *wrapperspb.UInt64Value) (*wrapperspb.Int64Value, error) {
+		return wrapperspb.Int64(r.recorded(metasvc.RuleGroupID(id.GetValue()))), nil
+	}))
+}
+
+func (r *Ruler) recorded(id metasvc.RuleGroupID) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e := r.running[id]; e != nil {
+		return e.recorded.Load()
+	}
+	return 0
+}
+
+// outputs caches the metrics that groups record. Otherwise each group would parse all others after an outage.
+type outputs struct {
+	mu     sync.Mutex
+	byText map[string][]string
+}
+
+// of returns the metrics of a group that others wait for.
+func (o *outputs) of(g *metasvc.RuleGroup) []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	metrics, known := o.byText[g.Text]
+	if known {
+		return metrics
+	}
+	group, err := parseGroup(g.Text)
+	if err == nil && cmp.Or(time.Duration(group.Interval), defaultInterval) <= maxSourceInterval {
+		for _, rule := range group.Rules {
+			if rule.Record != "" {
+				metrics = append(metrics, rule.Record)
+			}
+		}
+	}
+	if o.byText == nil {
+		o.byText = make(map[string][]string)
+	}
+	o.byText[g.Text] = metrics
+	return metrics
+}
+
+// trim empties the cache if it has more than the cluster's number of groups, and so some that are gone.
+func (o *outputs) trim(groups int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.byText) > groups {
+		o.byText = nil
+	}
+}
+
+func selectorsOf(list ...rules.Rule) (selectors [][]*labels.Matcher) {
+	for _, rule := range list {
+		selectors = append(selectors, parser.ExtractSelectors(rule.Query())...)
+	}
+	return selectors
+}
+
+func readsSeries(rule rules.Rule) bool { return len(selectorsOf(rule)) > 0 }
+
+// selectsAny reports whether a selector may select one of the metrics.
+func selectsAny(selectors [][]*labels.Matcher, metrics []string) bool {
+	for _, selector := range selectors {
+		for _, metric := range metrics {
+			excludes := func(m *labels.Matcher) bool { return m.Name == labels.MetricName && !m.Matches(metric) }
+			if !slices.ContainsFunc(selector, excludes) {
+				return true
+			}
+		}
+	}
+	return false
+}
