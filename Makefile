@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog growth upgrade bench compare prometheus ci soak clean
+.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog outage growth upgrade bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -76,6 +76,9 @@ ha-pair: ## two real Prometheus servers with default intervals, each killed in t
 
 backlog: ## a real Prometheus is cut off, and then delivers everything under tight limits; half an hour
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -parallel=3 -v -run=^TestAPrometheusThatWasCutOff .
+
+outage: ## three nodes with little memory are down for DURATION, or ten minutes, under real senders and rules; needs root
+	cd e2e && QUORATE_OUTAGE='$(DURATION)' $(GO) test -tags=faults -count=1 -timeout=0 -v -run=^TestRulesSurviveAnOutage .
 
 growth: ## three nodes grow to six without a command, under a real Prometheus; a few minutes
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -v -run=^TestThreeNodesGrowToSix .

@@ -27,8 +27,13 @@ type alertmanager struct {
 
 func startAlertmanager(t *testing.T, address string) *alertmanager {
 	t.Helper()
+	return startAlertmanagerWith(t, address, "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
+}
+
+func startAlertmanagerWith(t *testing.T, address, config string) *alertmanager {
+	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "am.yml"), []byte("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "am.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p := startProcess(t, "alertmanager", dir, cmp.Or(os.Getenv("QUORATE_ALERTMANAGER"), "prometheus-alertmanager"),

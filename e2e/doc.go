@@ -27,7 +27,7 @@
 // The tests with the build tag kubernetes install the Helm chart under a real control plane. They need
 // its programs on the PATH, and QUORATE_MINIO; `make test-kubernetes` installs those and runs them.
 //
-// The tests with the build tag faults take too long for CI. `make growth`, `make backlog`, `make upgrade` and
+// The tests with the build tag faults take too long for CI. `make growth`, `make backlog`, `make outage`, `make upgrade` and
 // `make ha-pair` run one each. `make faults` puts a cluster under random faults
 // (docs/reliability.md), and also reads:
 //
