@@ -66,9 +66,6 @@ func (f *fetcher) fetchFile(ctx context.Context, cfg tsdbshard.Config, file tsdb
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := f.space.Admits(int64(file.Bytes)); err != nil {
-		return fmt.Errorf("fetch %s of set %v: %w", file.Name, cfg.Set, diskError{err})
-	}
 	errs := []error{errNoSources}
 	for _, source := range sources {
 		resumed, err := f.fetchFrom(ctx, cfg, file, source)
@@ -133,8 +130,13 @@ func (f *fetcher) fetchFrom(ctx context.Context, cfg tsdbshard.Config, file tsdb
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	from := r.Offset()
+	reserved, err := f.space.Reserve(int64(file.Bytes - from))
+	if err != nil {
+		return false, fmt.Errorf("fetch %s of set %v: %w", file.Name, cfg.Set, diskError{err})
+	}
+	defer reserved.Release()
 	if from < file.Bytes || file.Bytes == 0 {
-		if err := f.receive(ctx, r, file, cfg.Set, source); err != nil {
+		if err := f.receive(ctx, download{r, reserved}, file, cfg.Set, source); err != nil {
 			return from > 0, err
 		}
 	}
@@ -146,8 +148,15 @@ func (f *fetcher) fetchFrom(ctx context.Context, cfg tsdbshard.Config, file tsdb
 	return from > 0, f.moment(momentReceived)
 }
 
+// download is a file that is being received, with the space for its rest.
+type download struct {
+	*tsdbshard.FileReceiver
+
+	reserved *space.Reservation
+}
+
 // receive appends the data that a node sends to the received part of a file.
-func (f *fetcher) receive(ctx context.Context, r *tsdbshard.FileReceiver, file tsdbshard.FileInfo, set setID, source quorate.NodeID) error {
+func (f *fetcher) receive(ctx context.Context, r download, file tsdbshard.FileInfo, set setID, source quorate.NodeID) error {
 	if source == theArchive {
 		return f.fetchArchived(ctx, r, file, set)
 	}
@@ -162,7 +171,7 @@ func (f *fetcher) receive(ctx context.Context, r *tsdbshard.FileReceiver, file t
 	return err
 }
 
-func (f *fetcher) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, file tsdbshard.FileInfo, set setID, source quorate.NodeID, alive func()) error {
+func (f *fetcher) receivePieces(ctx context.Context, r download, file tsdbshard.FileInfo, set setID, source quorate.NodeID, alive func()) error {
 	req, err := proto.Marshal(&nodeproto.FileRequest{Set: uint64(set), Name: file.Name, Offset: r.Offset()})
 	if err != nil {
 		return err
@@ -200,7 +209,7 @@ func (f *fetcher) receivePieces(ctx context.Context, r *tsdbshard.FileReceiver, 
 }
 
 // fetchArchived is receive for the archive.
-func (f *fetcher) fetchArchived(ctx context.Context, r *tsdbshard.FileReceiver, file tsdbshard.FileInfo, set setID) error {
+func (f *fetcher) fetchArchived(ctx context.Context, r download, file tsdbshard.FileInfo, set setID) error {
 	from, err := f.archive.Read(ctx, set, file, int64(r.Offset())) //nolint:gosec // a file's size
 	if err != nil {
 		return err
@@ -220,9 +229,12 @@ func (f *fetcher) fetchArchived(ctx context.Context, r *tsdbshard.FileReceiver, 
 }
 
 // takePiece appends a piece to the received part of a file.
-func (f *fetcher) takePiece(ctx context.Context, r *tsdbshard.FileReceiver, piece []byte) error {
+func (f *fetcher) takePiece(ctx context.Context, r download, piece []byte) error {
 	if err := f.throttle.WaitN(ctx, len(piece)); err != nil {
 		return err
+	}
+	if err := f.space.Admits(0); err != nil { // writes or another program have taken the space
+		return diskError{err}
 	}
 	switch _, err := r.Write(piece); {
 	case errors.Is(err, tsdbshard.ErrDamaged):
@@ -230,6 +242,7 @@ func (f *fetcher) takePiece(ctx context.Context, r *tsdbshard.FileReceiver, piec
 	case err != nil:
 		return diskError{err}
 	}
+	r.reserved.Written(int64(len(piece)))
 	f.metrics.fetchedBytes.Add(float64(len(piece)))
 	return f.moment(momentPiece)
 }
