@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -27,6 +28,7 @@ type heartbeat struct {
 	formats  func() quorate.FormatRange
 	meta     *metanode.Service
 	replicas *lifecycle.Manager
+	series   *seriesnode.Memory
 	vitals   *vitals.Recorder
 	pairs    *hatracker.Elections
 	rates    *limits.Rates
@@ -70,6 +72,7 @@ func (h *heartbeat) beat() metasvc.Heartbeat {
 			WritesPerSecond: load.WritesPerSecond, CPU: load.CPU, Memory: load.Memory, Disk: space.Size(h.dataDir),
 		},
 		Declaration: h.meta.Declared.Declaration(),
+		Footprint:   h.series.WithLimits(h.replicas.Footprint()),
 	})
 }
 

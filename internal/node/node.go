@@ -165,7 +165,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.background.Go(func() { n.meta.Run(background, n.replicas.DiscardMetadata) })
 	n.heartbeat = &heartbeat{
 		self: n.member.identity.Node, dataDir: n.settings.DataDir, options: n.options, formats: n.member.formats,
-		meta: n.meta, replicas: n.replicas, vitals: n.vitals, pairs: n.pairs, rates: n.limits.rates,
+		meta: n.meta, replicas: n.replicas, series: n.series, vitals: n.vitals, pairs: n.pairs, rates: n.limits.rates,
 	}
 	n.background.Go(func() { n.heartbeat.run(background) })
 	n.status.startingWith("waiting for the cluster to admit this node")

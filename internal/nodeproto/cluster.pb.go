@@ -624,7 +624,9 @@ type Heartbeat struct {
 	// The version of the node's program, for people.
 	Version string `protobuf:"bytes,14,opt,name=version,proto3" json:"version,omitempty"`
 	// Older versions send none.
-	Declaration   *Declaration `protobuf:"bytes,15,opt,name=declaration,proto3" json:"declaration,omitempty"`
+	Declaration *Declaration `protobuf:"bytes,15,opt,name=declaration,proto3" json:"declaration,omitempty"`
+	// Older versions send none.
+	Footprint     *Footprint `protobuf:"bytes,16,opt,name=footprint,proto3" json:"footprint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -764,6 +766,173 @@ func (x *Heartbeat) GetDeclaration() *Declaration {
 	return nil
 }
 
+func (x *Heartbeat) GetFootprint() *Footprint {
+	if x != nil {
+		return x.Footprint
+	}
+	return nil
+}
+
+// Footprint tells the metadata leader which replicas fit on a node.
+type Footprint struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The memory from which on the node takes no new series. 0 means no limit.
+	SeriesShareBytes uint64 `protobuf:"varint,1,opt,name=series_share_bytes,json=seriesShareBytes,proto3" json:"series_share_bytes,omitempty"`
+	// The memory of the route caches, and their limit.
+	RouteBytes      uint64 `protobuf:"varint,2,opt,name=route_bytes,json=routeBytes,proto3" json:"route_bytes,omitempty"`
+	RouteShareBytes uint64 `protobuf:"varint,3,opt,name=route_share_bytes,json=routeShareBytes,proto3" json:"route_share_bytes,omitempty"`
+	// The disk space that must stay free for the node not to be short of space.
+	KeepFreeBytes uint64 `protobuf:"varint,4,opt,name=keep_free_bytes,json=keepFreeBytes,proto3" json:"keep_free_bytes,omitempty"`
+	// The open replicas that have series.
+	Sets          []*SetFootprint `protobuf:"bytes,5,rep,name=sets,proto3" json:"sets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Footprint) Reset() {
+	*x = Footprint{}
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Footprint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Footprint) ProtoMessage() {}
+
+func (x *Footprint) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Footprint.ProtoReflect.Descriptor instead.
+func (*Footprint) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Footprint) GetSeriesShareBytes() uint64 {
+	if x != nil {
+		return x.SeriesShareBytes
+	}
+	return 0
+}
+
+func (x *Footprint) GetRouteBytes() uint64 {
+	if x != nil {
+		return x.RouteBytes
+	}
+	return 0
+}
+
+func (x *Footprint) GetRouteShareBytes() uint64 {
+	if x != nil {
+		return x.RouteShareBytes
+	}
+	return 0
+}
+
+func (x *Footprint) GetKeepFreeBytes() uint64 {
+	if x != nil {
+		return x.KeepFreeBytes
+	}
+	return 0
+}
+
+func (x *Footprint) GetSets() []*SetFootprint {
+	if x != nil {
+		return x.Sets
+	}
+	return nil
+}
+
+// SetFootprint is the size of an open replica.
+type SetFootprint struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Set        uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
+	Series     uint64                 `protobuf:"varint,2,opt,name=series,proto3" json:"series,omitempty"`
+	IndexBytes uint64                 `protobuf:"varint,3,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
+	// The memory that the seal needs in addition while it runs.
+	SealBytes uint64 `protobuf:"varint,4,opt,name=seal_bytes,json=sealBytes,proto3" json:"seal_bytes,omitempty"`
+	// Its blocks, and the log after them.
+	DiskBytes     uint64 `protobuf:"varint,5,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetFootprint) Reset() {
+	*x = SetFootprint{}
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetFootprint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetFootprint) ProtoMessage() {}
+
+func (x *SetFootprint) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetFootprint.ProtoReflect.Descriptor instead.
+func (*SetFootprint) Descriptor() ([]byte, []int) {
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *SetFootprint) GetSet() uint64 {
+	if x != nil {
+		return x.Set
+	}
+	return 0
+}
+
+func (x *SetFootprint) GetSeries() uint64 {
+	if x != nil {
+		return x.Series
+	}
+	return 0
+}
+
+func (x *SetFootprint) GetIndexBytes() uint64 {
+	if x != nil {
+		return x.IndexBytes
+	}
+	return 0
+}
+
+func (x *SetFootprint) GetSealBytes() uint64 {
+	if x != nil {
+		return x.SealBytes
+	}
+	return 0
+}
+
+func (x *SetFootprint) GetDiskBytes() uint64 {
+	if x != nil {
+		return x.DiskBytes
+	}
+	return 0
+}
+
 // Declaration is what the files of a node ask of the cluster's policies.
 type Declaration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -781,7 +950,7 @@ type Declaration struct {
 
 func (x *Declaration) Reset() {
 	*x = Declaration{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +962,7 @@ func (x *Declaration) String() string {
 func (*Declaration) ProtoMessage() {}
 
 func (x *Declaration) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[10]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +975,7 @@ func (x *Declaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
 func (*Declaration) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{10}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Declaration) GetRetentionsMs() map[string]uint64 {
@@ -854,7 +1023,7 @@ type NodeLoad struct {
 
 func (x *NodeLoad) Reset() {
 	*x = NodeLoad{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -866,7 +1035,7 @@ func (x *NodeLoad) String() string {
 func (*NodeLoad) ProtoMessage() {}
 
 func (x *NodeLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[11]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -879,7 +1048,7 @@ func (x *NodeLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeLoad.ProtoReflect.Descriptor instead.
 func (*NodeLoad) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{11}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NodeLoad) GetWritesPerSecond() float64 {
@@ -927,7 +1096,7 @@ type PairBeat struct {
 
 func (x *PairBeat) Reset() {
 	*x = PairBeat{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -939,7 +1108,7 @@ func (x *PairBeat) String() string {
 func (*PairBeat) ProtoMessage() {}
 
 func (x *PairBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[12]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -952,7 +1121,7 @@ func (x *PairBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairBeat.ProtoReflect.Descriptor instead.
 func (*PairBeat) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{12}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PairBeat) GetElection() uint64 {
@@ -1004,7 +1173,7 @@ type PairSpans struct {
 
 func (x *PairSpans) Reset() {
 	*x = PairSpans{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1185,7 @@ func (x *PairSpans) String() string {
 func (*PairSpans) ProtoMessage() {}
 
 func (x *PairSpans) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[13]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1198,7 @@ func (x *PairSpans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairSpans.ProtoReflect.Descriptor instead.
 func (*PairSpans) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{13}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PairSpans) GetStoredStartMs() int64 {
@@ -1073,7 +1242,7 @@ type Demand struct {
 
 func (x *Demand) Reset() {
 	*x = Demand{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1254,7 @@ func (x *Demand) String() string {
 func (*Demand) ProtoMessage() {}
 
 func (x *Demand) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[14]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1267,7 @@ func (x *Demand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Demand.ProtoReflect.Descriptor instead.
 func (*Demand) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{14}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Demand) GetTenant() string {
@@ -1140,7 +1309,7 @@ type HeartbeatResult struct {
 
 func (x *HeartbeatResult) Reset() {
 	*x = HeartbeatResult{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1321,7 @@ func (x *HeartbeatResult) String() string {
 func (*HeartbeatResult) ProtoMessage() {}
 
 func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[15]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1334,7 @@ func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResult.ProtoReflect.Descriptor instead.
 func (*HeartbeatResult) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HeartbeatResult) GetPairs() []*PairBeat {
@@ -1225,7 +1394,7 @@ type SetBeat struct {
 
 func (x *SetBeat) Reset() {
 	*x = SetBeat{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1237,7 +1406,7 @@ func (x *SetBeat) String() string {
 func (*SetBeat) ProtoMessage() {}
 
 func (x *SetBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[16]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1250,7 +1419,7 @@ func (x *SetBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBeat.ProtoReflect.Descriptor instead.
 func (*SetBeat) Descriptor() ([]byte, []int) {
-	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{16}
+	return file_internal_nodeproto_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetBeat) GetSet() uint64 {
@@ -1349,7 +1518,7 @@ type Introduction_Whereabouts struct {
 
 func (x *Introduction_Whereabouts) Reset() {
 	*x = Introduction_Whereabouts{}
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[17]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1530,7 @@ func (x *Introduction_Whereabouts) String() string {
 func (*Introduction_Whereabouts) ProtoMessage() {}
 
 func (x *Introduction_Whereabouts) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_nodeproto_cluster_proto_msgTypes[17]
+	mi := &file_internal_nodeproto_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1606,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\vWhereabouts\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x19\n" +
-	"\bsince_ns\x18\x03 \x01(\x04R\asinceNs\"\x83\x05\n" +
+	"\bsince_ns\x18\x03 \x01(\x04R\asinceNs\"\xbd\x05\n" +
 	"\tHeartbeat\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x19\n" +
 	"\bclock_ms\x18\x02 \x01(\x12R\aclockMs\x12\x1f\n" +
@@ -1457,7 +1626,24 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\ademands\x18\f \x03(\v2\x17.quorate.node.v1.DemandR\ademands\x12-\n" +
 	"\x04load\x18\r \x01(\v2\x19.quorate.node.v1.NodeLoadR\x04load\x12\x18\n" +
 	"\aversion\x18\x0e \x01(\tR\aversion\x12>\n" +
-	"\vdeclaration\x18\x0f \x01(\v2\x1c.quorate.node.v1.DeclarationR\vdeclaration\"\xbb\x03\n" +
+	"\vdeclaration\x18\x0f \x01(\v2\x1c.quorate.node.v1.DeclarationR\vdeclaration\x128\n" +
+	"\tfootprint\x18\x10 \x01(\v2\x1a.quorate.node.v1.FootprintR\tfootprint\"\xe1\x01\n" +
+	"\tFootprint\x12,\n" +
+	"\x12series_share_bytes\x18\x01 \x01(\x04R\x10seriesShareBytes\x12\x1f\n" +
+	"\vroute_bytes\x18\x02 \x01(\x04R\n" +
+	"routeBytes\x12*\n" +
+	"\x11route_share_bytes\x18\x03 \x01(\x04R\x0frouteShareBytes\x12&\n" +
+	"\x0fkeep_free_bytes\x18\x04 \x01(\x04R\rkeepFreeBytes\x121\n" +
+	"\x04sets\x18\x05 \x03(\v2\x1d.quorate.node.v1.SetFootprintR\x04sets\"\x97\x01\n" +
+	"\fSetFootprint\x12\x10\n" +
+	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
+	"\x06series\x18\x02 \x01(\x04R\x06series\x12\x1f\n" +
+	"\vindex_bytes\x18\x03 \x01(\x04R\n" +
+	"indexBytes\x12\x1d\n" +
+	"\n" +
+	"seal_bytes\x18\x04 \x01(\x04R\tsealBytes\x12\x1d\n" +
+	"\n" +
+	"disk_bytes\x18\x05 \x01(\x04R\tdiskBytes\"\xbb\x03\n" +
 	"\vDeclaration\x12S\n" +
 	"\rretentions_ms\x18\x01 \x03(\v2..quorate.node.v1.Declaration.RetentionsMsEntryR\fretentionsMs\x12\x18\n" +
 	"\ainvalid\x18\x02 \x01(\bR\ainvalid\x12C\n" +
@@ -1532,7 +1718,7 @@ func file_internal_nodeproto_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_nodeproto_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_internal_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_internal_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_internal_nodeproto_cluster_proto_goTypes = []any{
 	(Space)(0),                       // 0: quorate.node.v1.Space
 	(*MetaNode)(nil),                 // 1: quorate.node.v1.MetaNode
@@ -1545,47 +1731,51 @@ var file_internal_nodeproto_cluster_proto_goTypes = []any{
 	(*WatchResponse)(nil),            // 8: quorate.node.v1.WatchResponse
 	(*Introduction)(nil),             // 9: quorate.node.v1.Introduction
 	(*Heartbeat)(nil),                // 10: quorate.node.v1.Heartbeat
-	(*Declaration)(nil),              // 11: quorate.node.v1.Declaration
-	(*NodeLoad)(nil),                 // 12: quorate.node.v1.NodeLoad
-	(*PairBeat)(nil),                 // 13: quorate.node.v1.PairBeat
-	(*PairSpans)(nil),                // 14: quorate.node.v1.PairSpans
-	(*Demand)(nil),                   // 15: quorate.node.v1.Demand
-	(*HeartbeatResult)(nil),          // 16: quorate.node.v1.HeartbeatResult
-	(*SetBeat)(nil),                  // 17: quorate.node.v1.SetBeat
-	(*Introduction_Whereabouts)(nil), // 18: quorate.node.v1.Introduction.Whereabouts
-	nil,                              // 19: quorate.node.v1.Declaration.RetentionsMsEntry
-	nil,                              // 20: quorate.node.v1.Declaration.BucketsEntry
-	nil,                              // 21: quorate.node.v1.Declaration.AgreedEntry
-	(*NodeID)(nil),                   // 22: quorate.node.v1.NodeID
+	(*Footprint)(nil),                // 11: quorate.node.v1.Footprint
+	(*SetFootprint)(nil),             // 12: quorate.node.v1.SetFootprint
+	(*Declaration)(nil),              // 13: quorate.node.v1.Declaration
+	(*NodeLoad)(nil),                 // 14: quorate.node.v1.NodeLoad
+	(*PairBeat)(nil),                 // 15: quorate.node.v1.PairBeat
+	(*PairSpans)(nil),                // 16: quorate.node.v1.PairSpans
+	(*Demand)(nil),                   // 17: quorate.node.v1.Demand
+	(*HeartbeatResult)(nil),          // 18: quorate.node.v1.HeartbeatResult
+	(*SetBeat)(nil),                  // 19: quorate.node.v1.SetBeat
+	(*Introduction_Whereabouts)(nil), // 20: quorate.node.v1.Introduction.Whereabouts
+	nil,                              // 21: quorate.node.v1.Declaration.RetentionsMsEntry
+	nil,                              // 22: quorate.node.v1.Declaration.BucketsEntry
+	nil,                              // 23: quorate.node.v1.Declaration.AgreedEntry
+	(*NodeID)(nil),                   // 24: quorate.node.v1.NodeID
 }
 var file_internal_nodeproto_cluster_proto_depIdxs = []int32{
-	22, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
-	22, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
-	22, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
-	22, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
+	24, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
+	24, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
+	24, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
+	24, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
 	1,  // 4: quorate.node.v1.HelloResponse.meta_nodes:type_name -> quorate.node.v1.MetaNode
 	1,  // 5: quorate.node.v1.LeaderResponse.leader:type_name -> quorate.node.v1.MetaNode
-	18, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
-	22, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
+	20, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
+	24, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
 	0,  // 8: quorate.node.v1.Heartbeat.space:type_name -> quorate.node.v1.Space
-	17, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
-	13, // 10: quorate.node.v1.Heartbeat.pairs:type_name -> quorate.node.v1.PairBeat
-	13, // 11: quorate.node.v1.Heartbeat.wanted_pairs:type_name -> quorate.node.v1.PairBeat
-	15, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
-	12, // 13: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
-	11, // 14: quorate.node.v1.Heartbeat.declaration:type_name -> quorate.node.v1.Declaration
-	19, // 15: quorate.node.v1.Declaration.retentions_ms:type_name -> quorate.node.v1.Declaration.RetentionsMsEntry
-	20, // 16: quorate.node.v1.Declaration.buckets:type_name -> quorate.node.v1.Declaration.BucketsEntry
-	21, // 17: quorate.node.v1.Declaration.agreed:type_name -> quorate.node.v1.Declaration.AgreedEntry
-	14, // 18: quorate.node.v1.PairBeat.spans:type_name -> quorate.node.v1.PairSpans
-	13, // 19: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
-	15, // 20: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
-	22, // 21: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	19, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
+	15, // 10: quorate.node.v1.Heartbeat.pairs:type_name -> quorate.node.v1.PairBeat
+	15, // 11: quorate.node.v1.Heartbeat.wanted_pairs:type_name -> quorate.node.v1.PairBeat
+	17, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
+	14, // 13: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
+	13, // 14: quorate.node.v1.Heartbeat.declaration:type_name -> quorate.node.v1.Declaration
+	11, // 15: quorate.node.v1.Heartbeat.footprint:type_name -> quorate.node.v1.Footprint
+	12, // 16: quorate.node.v1.Footprint.sets:type_name -> quorate.node.v1.SetFootprint
+	21, // 17: quorate.node.v1.Declaration.retentions_ms:type_name -> quorate.node.v1.Declaration.RetentionsMsEntry
+	22, // 18: quorate.node.v1.Declaration.buckets:type_name -> quorate.node.v1.Declaration.BucketsEntry
+	23, // 19: quorate.node.v1.Declaration.agreed:type_name -> quorate.node.v1.Declaration.AgreedEntry
+	16, // 20: quorate.node.v1.PairBeat.spans:type_name -> quorate.node.v1.PairSpans
+	15, // 21: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
+	17, // 22: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
+	24, // 23: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_internal_nodeproto_cluster_proto_init() }
@@ -1600,7 +1790,7 @@ func file_internal_nodeproto_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_nodeproto_cluster_proto_rawDesc), len(file_internal_nodeproto_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/footprint"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -25,6 +26,10 @@ func testHeartbeat() Heartbeat {
 		Demands: []quorate.Demand{{Tenant: "a", Samples: 0.25}, {Tenant: "b", Samples: 1, Requests: 1e-9}},
 		Load:    &NodeLoad{WritesPerSecond: 1500.5, CPU: 0.25, Memory: 1 << 30, Disk: 1 << 41},
 		Version: "v1.2.3",
+		Footprint: footprint.Node{
+			SeriesShare: 1, RouteBytes: 2, RouteShare: 3, KeepFree: 4,
+			Sets: map[quorate.ReplicaSetID]footprint.Set{1: {Series: 5, IndexBytes: 6, SealBytes: 7, DiskBytes: 8}},
+		},
 		Declaration: &Declaration{
 			Retentions: map[string]time.Duration{"default": time.Hour}, Invalid: true,
 			Buckets: map[string]string{"shards": "4"}, Agreed: map[string]string{"shards": "2", "span": ""},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/footprint"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -49,6 +50,8 @@ type Heartbeat struct {
 	Version string
 	// Declaration is what the node's files ask for. Earlier versions send none.
 	Declaration *Declaration
+	// Footprint says which replicas fit on the node. It is zero for earlier versions.
+	Footprint footprint.Node
 }
 
 // NodeLoad is what a node does and has. Nothing is decided by it.

@@ -21,6 +21,7 @@ func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat {
 		Sets:  make([]*nodeproto.SetBeat, len(h.Sets)),
 		Pairs: pairMessages(h.Pairs), WantedPairs: pairMessages(h.WantedPairs), WatchedMs: uint64(max(0, h.Watched.Milliseconds())),
 		Demands: demandMessages(h.Demands), Version: h.Version, Declaration: declarationMessage(h.Declaration),
+		Footprint: footprintMessage(h.Footprint),
 	}
 	if l := h.Load; l != nil {
 		m.Load = &nodeproto.NodeLoad{WritesPerSecond: l.WritesPerSecond, Cpu: l.CPU, MemoryBytes: l.Memory, DiskBytes: l.Disk}
@@ -67,6 +68,7 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 	h.Watched = milliseconds(m.GetWatchedMs())
 	h.Pairs, h.WantedPairs = readPairs(m.GetPairs()), readPairs(m.GetWantedPairs())
 	h.Demands = readDemands(m.GetDemands(), 1)
+	h.Footprint = readFootprint(m.GetFootprint())
 	h.Load = readLoad(m.GetLoad())
 	h.Version, h.Declaration = m.GetVersion(), readDeclaration(m.GetDeclaration())
 	return h, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/footprint"
 	"github.com/quorate/quorate/internal/memory"
 )
 
@@ -19,7 +20,7 @@ type Cluster interface {
 	// Ask returns the usage of another node.
 	Ask(ctx context.Context, node quorate.NodeID) (Usage, error)
 	// Set returns the nodes and the age of a set. There are no nodes if the set is not open.
-	Set(id quorate.ReplicaSetID) ([]quorate.NodeID, Age)
+	Set(id quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age)
 	// NotBefore returns the positions of the series that the bucket before a set's does not
 	// have. These are all positions if that bucket is sealed, or the set's time is over.
 	NotBefore(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, series [][]byte) ([]int, error)
@@ -134,7 +135,7 @@ func (m *Memory) admit(ctx context.Context, set quorate.ReplicaSetID, shard Shar
 
 // reject rejects series for lack of memory. If old sets have taken it, they are sealed. Only old
 // samples wait for that: a sender of the present would fall further behind.
-func (m *Memory) reject(excess []int, age Age, short *shortage) Admission {
+func (m *Memory) reject(excess []int, age footprint.Age, short *shortage) Admission {
 	room := short.plan.roomWithoutOld()
 	sets := short.plan.toSeal()
 	if room > 0 && len(sets) > 0 {
@@ -144,7 +145,7 @@ func (m *Memory) reject(excess []int, age Age, short *shortage) Admission {
 		}
 	}
 	largest := m.cluster.Largest(short.node)
-	if age == Old && len(sets) > 0 && room >= memory.SharesOf(short.plan.limit).Series/leastRoomPart {
+	if age == footprint.Old && len(sets) > 0 && room >= memory.SharesOf(short.plan.limit).Series/leastRoomPart {
 		return Admission{Excess: excess, MemoryComes: true, NoMemory: fmt.Sprintf(
 			"node %s has no memory for new series until sets with late or imported samples are sealed; split a request whose series alone need more than %d MiB; %s",
 			short.node.Name, room/2>>20, largest)}
@@ -171,13 +172,13 @@ type shortage struct {
 // reserve reserves memory for series on the nodes of a set, until done is called. It reserves
 // all or nothing, so the last batch exceeds the share. carried means that the bucket before has
 // the series.
-func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.NodeID, series [][]byte, carried bool) (done func(), short *shortage) {
+func (m *Memory) reserve(set quorate.ReplicaSetID, age footprint.Age, nodes []quorate.NodeID, series [][]byte, carried bool) (done func(), short *shortage) {
 	bytes := memoryOf(series)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	localUsage := sync.OnceValue(m.cluster.Usage) // under mu, so that a batch is in the index or in writing
 	for _, node := range nodes {
-		if c := m.credits[node]; age == Old && bytes <= c.bytes && time.Now().Before(c.until) {
+		if c := m.credits[node]; age == footprint.Old && bytes <= c.bytes && time.Now().Before(c.until) {
 			m.credits[node] = credit{c.bytes - bytes, c.until}
 			continue
 		}
@@ -192,7 +193,7 @@ func (m *Memory) reserve(set quorate.ReplicaSetID, age Age, nodes []quorate.Node
 		}
 		p := m.planLocked(node, usage, local, m.writing)
 		need, share := p.needFor(age), memory.SharesOf(usage.Limit).Series
-		if age == Old && need+2*bytes < share/2 {
+		if age == footprint.Old && need+2*bytes < share/2 {
 			m.credits[node] = credit{share / askAfterPart, time.Now().Add(creditLasts)}
 		}
 		if carried {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/footprint"
 	"github.com/quorate/quorate/internal/memory"
 )
 
@@ -47,8 +48,8 @@ func (p *pair) Ask(ctx context.Context, _ quorate.NodeID) (Usage, error) {
 	return Usage{Limit: 1 << 30}, nil
 }
 
-func (*pair) Set(quorate.ReplicaSetID) ([]quorate.NodeID, Age) {
-	return []quorate.NodeID{{Name: "leader"}, follower()}, Current
+func (*pair) Set(quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age) {
+	return []quorate.NodeID{{Name: "leader"}, follower()}, footprint.Current
 }
 
 func (*pair) NotBefore(_ context.Context, _ quorate.ReplicaSetID, _ quorate.TenantID, series [][]byte) (fresh []int, _ error) {
@@ -116,11 +117,11 @@ type importing struct {
 
 func (n *importing) Usage() Usage { return Usage{Limit: 1 << 30, Sets: n.sets} }
 
-func (*importing) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, Age) {
+func (*importing) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age) {
 	if id == 1 {
-		return []quorate.NodeID{{Name: "leader"}}, Current
+		return []quorate.NodeID{{Name: "leader"}}, footprint.Current
 	}
-	return []quorate.NodeID{{Name: "leader"}}, Old
+	return []quorate.NodeID{{Name: "leader"}}, footprint.Old
 }
 
 func (n *importing) Seal(_ context.Context, sets []quorate.ReplicaSetID) { n.sealed <- sets }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/cluster/footprint"
 	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
@@ -58,6 +59,15 @@ func (s *Memory) Run(ctx context.Context) { s.gate.Run(ctx) }
 // Need returns the memory that the series of this node need at their peak.
 func (s *Memory) Need() int64 { return s.gate.Need() }
 
+// WithLimits completes the footprint of this node's replicas with its memory.
+func (s *Memory) WithLimits(n footprint.Node) footprint.Node {
+	if s.config.MemoryBytes > 0 {
+		shares := memory.SharesOf(s.config.MemoryBytes)
+		n.SeriesShare, n.RouteShare, n.RouteBytes = shares.Series, shares.Routes, s.routeBytes()
+	}
+	return n
+}
+
 // Usage returns the memory of the series on this node.
 func (s *Memory) Usage() serieslimit.Usage {
 	u := serieslimit.Usage{Limit: s.config.MemoryBytes, RouteBytes: s.routeBytes(), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
@@ -95,16 +105,16 @@ func (s *Memory) Ask(ctx context.Context, node quorate.NodeID) (serieslimit.Usag
 }
 
 // Set returns the nodes and the age of an open set.
-func (s *Memory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, serieslimit.Age) {
+func (s *Memory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age) {
 	m := s.config.Meta.Client.Map()
 	set := m.Set(id)
 	if set == nil {
-		return nil, serieslimit.Old
+		return nil, footprint.Old
 	}
-	age := serieslimit.Old
+	age := footprint.Old
 	if bucket := m.BucketOf(set); bucket != nil && set.Base == 0 {
 		if policy := m.Policy(bucket.Policy); policy != nil {
-			age = serieslimit.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
+			age = footprint.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
 		}
 	}
 	if !hasIndex(set) {

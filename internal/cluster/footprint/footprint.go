@@ -1,0 +1,108 @@
+// Package footprint describes the memory and the disk space that open replicas take on a node. The
+// admission of new series (PROTOCOL 38) and the placement of replicas both use its formula, so they
+// agree on when a node is full.
+package footprint
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+)
+
+// Node is what a node reports in its heartbeats. All sizes are in bytes. The zero value has no limits.
+type Node struct {
+	// SeriesShare is the memory from which on the node takes no new series. 0 means no limit.
+	SeriesShare int64
+	// RouteBytes is the memory of the route caches, and RouteShare their limit.
+	RouteBytes, RouteShare int64
+	// KeepFree is the disk space that must stay free for the node not to be short of space.
+	KeepFree int64
+	// Sets are its open replicas that have series.
+	Sets map[quorate.ReplicaSetID]Set
+}
+
+// Set is the size of one open replica.
+type Set struct {
+	Series     int64
+	IndexBytes int64
+	// SealBytes is the memory that the seal needs in addition while it runs.
+	SealBytes int64
+	// DiskBytes is the size of its blocks, and of the log after them.
+	DiskBytes int64
+}
+
+// Max returns the larger value of each field.
+func (s Set) Max(o Set) Set {
+	return Set{max(s.Series, o.Series), max(s.IndexBytes, o.IndexBytes), max(s.SealBytes, o.SealBytes), max(s.DiskBytes, o.DiskBytes)}
+}
+
+// Plus returns the sum of each field.
+func (s Set) Plus(o Set) Set {
+	return Set{s.Series + o.Series, s.IndexBytes + o.IndexBytes, s.SealBytes + o.SealBytes, s.DiskBytes + o.DiskBytes}
+}
+
+// Times returns each field multiplied by a factor.
+func (s Set) Times(factor float64) Set {
+	scale := func(n int64) int64 { return int64(float64(n) * factor) }
+	return Set{scale(s.Series), scale(s.IndexBytes), scale(s.SealBytes), scale(s.DiskBytes)}
+}
+
+// Age tells how the time of a set relates to the present.
+type Age uint8
+
+const (
+	// Old sets have late or imported samples. Nobody knows when they are sealed.
+	Old Age = iota
+	// Adjacent sets are of the next bucket, or of the one that waits for its seal. The
+	// current bucket never has both open with series.
+	Adjacent
+	// Current sets are of the present time. All their series may go on in the next bucket.
+	Current
+)
+
+// AgeOf returns the age of a set with a time range, whose policy has a late window.
+func AgeOf(of quorate.TimeRange, lateWindow time.Duration, now time.Time) Age {
+	switch {
+	case of.Contains(now.UnixMilli()):
+		return Current
+	case of.End > now.Add(-2*lateWindow).UnixMilli(): // the seal waits at most so long
+		return Adjacent
+	}
+	return Old
+}
+
+// routeBytesPerSeries is the mean memory of a series in a route cache.
+const routeBytesPerSeries = 50
+
+// Sum adds up the memory of a node's sets. The zero value has none.
+type Sum struct {
+	// Index is the size of the indexes, by age.
+	Index [Current + 1]int64
+	// Seal is the largest seal of each age, since seals of that size take turns.
+	Seal [Current + 1]int64
+	// series counts those of the current sets.
+	series int64
+}
+
+// Add adds a set.
+func (s *Sum) Add(set Set, age Age) {
+	s.Index[age] += set.IndexBytes
+	s.Seal[age] = max(s.Seal[age], set.SealBytes)
+	if age == Current {
+		s.series += set.Series
+	}
+}
+
+// Held returns the memory that the series need if no further one is added.
+func (s *Sum) Held(routeBytes int64) int64 {
+	return s.Index[Old] + s.Index[Adjacent] + s.Index[Current] + routeBytes + slices.Max(s.Seal[:])
+}
+
+// Peak returns the memory that the series need at their peak: the current and the next bucket
+// are open, both have all current series, a set is being sealed, and writes of all series
+// arrive at this node.
+func (s *Sum) Peak(routeBytes, routeShare int64) int64 {
+	routes := max(routeBytes, min(s.series*routeBytesPerSeries, routeShare))
+	return s.Index[Old] + s.Index[Current] + max(s.Index[Current], s.Index[Adjacent]) + routes + slices.Max(s.Seal[:])
+}
