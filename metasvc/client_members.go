@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/controller"
 	"github.com/quorate/quorate/metasvc/replication"
@@ -56,11 +57,18 @@ func (c *Client) ReportLeft(ctx context.Context, set quorate.ReplicaSetID, repli
 	return c.awaitProposal(ctx, left.Index, err)
 }
 
+// ReadPlacement calls read with the reconciler's view of this node's map and of the heartbeats that
+// the metadata leader has. The map does not change meanwhile, so read must not wait, or keep its argument.
+func (c *Client) ReadPlacement(beats []Heartbeat, read func(*placement.Cluster)) {
+	c.machine.Read(func(s *clusterstate.State) { read(controller.Placement(s, c.cfg.Now(), beats)) })
+}
+
 // Replacement chooses the best node for a new replica of a set. The replica
 // replaces the member leaves, or is added to all members if leaves is 0. The choice
 // uses the heartbeats that the metadata leader has, and the rules of the repair
 // loop. The error is of kind NotFound if the set or member does not exist, and
-// Unavailable if no node can take a replica.
+// Unavailable if no node can take a replica. It is Invalid if the nodes only lack
+// memory or disk space, unless the node of leaves is up and so could rebuild it.
 func (c *Client) Replacement(id quorate.ReplicaSetID, leaves quorate.ReplicaID, beats []Heartbeat) (to quorate.NodeID, err error) {
 	c.machine.Read(func(s *clusterstate.State) { to, err = controller.Replacement(s, c.cfg.Now(), id, leaves, beats) })
 	return to, err

@@ -4,5 +4,6 @@
 // remoteread and retry), the replicas of a node from creation to drop
 // (lifecycle), its replica of the metadata (metanode), what the nodes' files ask of the
 // cluster (declared), whether a set has enough good replicas (health), where replicas
-// should be (placement), and the copies of each node's use of metrics (usesync).
+// should be (placement), what they take on a node (footprint), how their files are
+// copied (copies), and the copies of each node's use of metrics (usesync).
 package cluster

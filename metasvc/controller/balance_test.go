@@ -25,8 +25,6 @@ func TestAHundredNodesGrowAndLoseAZoneForADay(t *testing.T) {
 	t.Parallel()
 	zones := strings.Repeat("abc", 50)
 	s := newSimulation(t, zones[:100], nil)
-	s.controller.cfg.MaxMoves = 48 // the default of 4 needs ten times as many passes
-	s.controller.loops = loops(s.controller.cfg)
 	s.start()
 	s.requireRest(metatest.Day)
 	s.requireSpread()
@@ -68,7 +66,7 @@ func TestNodesThatJoinOneAfterTheOtherShareOneCut(t *testing.T) {
 	s := newSimulation(t, "abc", nil).start()
 	s.bytesPerDay = gib
 	s.add("a")
-	s.run(70*time.Second, 10*time.Second)
+	s.run(80*time.Second, 10*time.Second)
 	replicas, _ := s.loadAt(s.now)
 	require.Positive(t, replicas[0], "small sets move long before the cut")
 	for _, zone := range []string{"b", "c"} {
@@ -196,6 +194,7 @@ func TestLeadersWaitForTheFormat(t *testing.T) {
 
 func TestAThirdZoneGetsItsReplicasAtALimitedRate(t *testing.T) {
 	s := newSimulation(t, "aabbab", shards(8)).start()
+	s.disk["n7"] = 2 * simDisk // alone in its zone, it gets all samples
 	s.run(metatest.Day, time.Hour)
 	s.add("c")
 	began := s.now
@@ -260,7 +259,9 @@ func TestSealedSetsMoveOnlyUntilTheirNodeHasRoom(t *testing.T) {
 }
 
 func TestANodeThatIsLostAgainAndAgainGetsNothingBack(t *testing.T) {
-	s := newSimulation(t, "abcabc", shards(6)).start()
+	s := newSimulation(t, "abcabc", shards(6))
+	s.bytesPerDay /= 4 // so that the repair ends within four flaps
+	s.start()
 	flap := func(times int) cost {
 		for range times {
 			for _, down := range []bool{true, false} {
@@ -309,6 +310,7 @@ func TestRandomClustersComeToRest(t *testing.T) {
 				_, leaders := s.loadAt(s.now.AddDate(0, 0, day))
 				require.LessOrEqual(t, leaders[len(leaders)-1]-leaders[0], 1, "leaders of day %d: %v", day, leaders)
 			}
+			s.steadyUse, _ = s.measure() // shares follow the free space
 			s.requireRest(2 * metatest.Day)
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/copies"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )
@@ -80,10 +81,10 @@ type Config struct {
 	// replaced on other nodes. 0 means 10 min.
 	ReplaceAfter time.Duration
 	// MaxMoves is the maximum number of sets whose members the controller changes
-	// at the same time. 0 means 4.
+	// at the same time. 0 means that only MaxMovesPerNode limits them.
 	MaxMoves int
 	// MaxMovesPerNode is the maximum number of replicas that join on one node at
-	// the same time. 0 means 2.
+	// the same time, and of copies that one node sends. 0 means 2.
 	MaxMovesPerNode int
 	// MetaGroup is the metadata group as this node's replica sees it. If it is nil,
 	// the controller does not change the group.
@@ -109,8 +110,7 @@ func (cfg Config) withDefaults() (Config, error) {
 	cfg.MaxOldSets = cmp.Or(cfg.MaxOldSets, defaultOldSets)
 	cfg.DropAfterLeading = cmp.Or(cfg.DropAfterLeading, time.Hour)
 	cfg.ReplaceAfter = cmp.Or(cfg.ReplaceAfter, 10*time.Minute)
-	cfg.MaxMoves = cmp.Or(cfg.MaxMoves, 4)
-	cfg.MaxMovesPerNode = cmp.Or(cfg.MaxMovesPerNode, 2)
+	cfg.MaxMovesPerNode = cmp.Or(cfg.MaxMovesPerNode, copies.PerNode)
 	if cfg.DefaultPolicy.Equal(clusterstate.PolicySpec{}) {
 		cfg.DefaultPolicy = clusterstate.DefaultPolicy()
 	}

@@ -111,7 +111,7 @@ func (v view) founder(set *clusterstate.ReplicaSet) (clusterstate.Member, bool) 
 	if at := slices.IndexFunc(present, func(member clusterstate.Member) bool { return v.condition(set, member) == health.Healthy }); at >= 0 {
 		return present[at], true
 	}
-	if to, found := v.placement().Target(set, clusterstate.Member{}); found && v.heardOf(to) && v.silence(to) <= clusterstate.MapLease {
+	if to, found := v.placement().Founder(set); found && v.heardOf(to) && v.silence(to) <= clusterstate.MapLease {
 		return clusterstate.Member{Node: to}, true
 	}
 	// A failing disk would break one new replica after the other.

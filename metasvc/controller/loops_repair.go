@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/copies"
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -36,6 +37,17 @@ func planRepair(cfg Config, v view) ([]Action, error) {
 // others, and the set gets another replica.
 const joinWithin = 2 * time.Hour
 
+// minCopyRate is half of the bytes a second that each of a node's copies gets.
+const minCopyRate = copies.BytesPerSecond / copies.PerNode / 2
+
+// joinTimeout is joinWithin, or longer for a sealed file that could never arrive in that time.
+func joinTimeout(set *clusterstate.ReplicaSet) time.Duration {
+	if set.Sealed == nil {
+		return joinWithin
+	}
+	return max(joinWithin, time.Duration(set.Sealed.File.Bytes/minCopyRate)*time.Second)
+}
+
 // optionalJoinWithin is how long an optional move may go on whatever happens to other nodes. A small
 // set has moved by then, which is quicker than to undo the move.
 const optionalJoinWithin = 30 * time.Second
@@ -54,8 +66,8 @@ func (v view) giveUp() (actions []Action) {
 		case why != "":
 		case node.State != clusterstate.NodeActive:
 			why = "its node is " + node.State.String()
-		case v.joiningFor(set.Intent.ID) > joinWithin:
-			why = fmt.Sprintf("it has not caught up within %v", joinWithin)
+		case v.joiningFor(set.Intent.ID) > joinTimeout(set):
+			why = fmt.Sprintf("it has not caught up within %v", joinTimeout(set))
 		case v.sick[add] != "":
 			why = v.sick[add]
 		case v.placement().StaysCutOff(add.Node):

@@ -37,7 +37,7 @@ func (v view) reports() map[quorate.NodeID]placement.Report {
 		reports[id] = placement.Report{
 			Up: v.heardOf(id) && v.silence(id) <= clusterstate.MapLease && !v.removed(id), Absent: v.absent(id), Lost: v.gone(id),
 			Unreachable: v.reaches != nil && !v.reaches(id), Stale: v.stale(id),
-			Space: placement.Space(beat.Space), Free: beat.Free,
+			Space: placement.Space(beat.Space), Free: beat.Free, Footprint: beat.Footprint,
 		}
 	}
 	return reports
@@ -70,6 +70,9 @@ func (v view) beginMoves(cfg Config, loop string) (actions []Action, err error) 
 	}
 	if len(schedule.NoQuorum) > 0 {
 		err = fmt.Errorf("sets %s have lost too many replicas to be repaired", some(schedule.NoQuorum))
+	}
+	if len(schedule.NoFit) > 0 {
+		err = errors.Join(err, fmt.Errorf("sets %s wait for a node with enough %v", some(schedule.NoFit), schedule.Shortage))
 	}
 	return actions, errors.Join(err, waitForNode(schedule.NoTarget))
 }

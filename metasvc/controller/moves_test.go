@@ -267,7 +267,7 @@ func TestMovesAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if all, most := joining(); all != 4 || most > 2 {
+	if all, most := joining(); all != 4 || most > 2 { // n1 and n2 send two each
 		t.Errorf("%d sets move at once, %d of them to one node", all, most)
 	}
 	w.cfg.MaxMoves, w.cfg.MaxMovesPerNode = 100, 1

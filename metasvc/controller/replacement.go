@@ -5,8 +5,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
+
+// Placement returns the cluster as the reconciler would see it with these heartbeats, but without
+// its memory of failures; see Client.ReadPlacement.
+func Placement(s *clusterstate.State, now time.Time, beats []Heartbeat) *placement.Cluster {
+	return view{state: s, now: now, beats: beats}.index().placement()
+}
 
 // Replacement chooses the best node for a new replica of a set, by the heartbeats
 // so far and the rules of the repair loop; see Client.Replacement.
@@ -23,9 +30,5 @@ func Replacement(s *clusterstate.State, now time.Time, id quorate.ReplicaSetID, 
 		}
 		member = set.Members[at]
 	}
-	to, found := view{state: s, now: now, beats: beats}.index().placement().Target(set, member)
-	if !found {
-		return to, quorate.Errorf(quorate.Unavailable, "no other node can take a replica of set %d", id)
-	}
-	return to, nil
+	return Placement(s, now, beats).Target(set, member)
 }

@@ -19,11 +19,9 @@ import (
 
 const (
 	gib = 1 << 30
-	// The simulated cluster stores a TiB a day before replication. Each node has a disk of 4 TiB, and
-	// copies 100 MiB a second.
+	// The simulated cluster stores a TiB a day before replication. Each node has a disk of 4 TiB.
 	simBytesPerDay = 1024 * gib
 	simDisk        = 4096 * gib
-	simCopyRate    = 100 << 20
 )
 
 // simulation runs the real controller and state machine in virtual time. Its nodes do what the map
@@ -48,8 +46,7 @@ type simulation struct {
 	written map[quorate.ReplicaSetID]bool
 	// bytesPerDay is what the cluster stores before replication.
 	bytesPerDay float64
-	// copies are the ends of the changes of members that the nodes have seen.
-	copies map[clusterstate.IntentID]time.Time
+	hardware
 	// spent is what was done since the last call of takeCost.
 	spent    cost
 	commands int
@@ -71,7 +68,8 @@ func (c cost) String() string {
 func newSimulation(t *testing.T, zones string, change func(*clusterstate.PolicySpec)) *simulation {
 	s := &simulation{
 		Leader: metatest.NewLeader(metatest.OpenMachine(t)), t: t, now: time.UnixMilli((100*24 + 6) * metatest.Hour), formats: quorate.SupportedFormats(),
-		bytesPerDay: simBytesPerDay, down: make(map[string]bool), space: make(map[string]Space), written: make(map[quorate.ReplicaSetID]bool), copies: make(map[clusterstate.IntentID]time.Time),
+		bytesPerDay: simBytesPerDay, down: make(map[string]bool), space: make(map[string]Space), written: make(map[quorate.ReplicaSetID]bool),
+		hardware: newHardware(),
 	}
 	now := func() time.Time { return s.now }
 	s.nodes = []clusterstate.NodeSpec{metatest.NodeSpec("n1", zones[:1])}
@@ -130,22 +128,28 @@ func (s *simulation) apply(c clusterstate.Command) {
 	}
 }
 
-// run lets time pass in steps. At each, the controller and the nodes work until both must wait.
+// run lets time pass in steps.
 func (s *simulation) run(d, step time.Duration) {
 	for end := s.now.Add(d); s.now.Before(end); {
-		s.now = s.now.Add(step)
-		for busy := true; busy; {
-			s.beat()
-			before := s.Machine.LastChange()
-			s.controller.regrouped = false
-			if err := s.controller.pass(s.t.Context()); err != nil {
-				require.Regexp(s.t, "^(sets .* wait for a node that can take a replica\n?)+$", err.Error())
-			}
-			worked := s.work()
-			busy = worked || s.controller.regrouped || s.controller.soon && s.Machine.LastChange() != before
-		}
+		s.step(step)
 	}
 	require.NoError(s.t, s.Machine.Snapshot().Check())
+}
+
+// step lets time pass. Then the controller and the nodes work until both must wait.
+func (s *simulation) step(d time.Duration) {
+	s.now = s.now.Add(d)
+	s.transfer(d)
+	for busy := true; busy; {
+		s.beat()
+		before := s.Machine.LastChange()
+		s.controller.regrouped = false
+		if err := s.controller.pass(s.t.Context()); err != nil {
+			require.Regexp(s.t, "^(sets .* wait for a node (that can take a replica|with enough .*)\n?)+$", err.Error())
+		}
+		worked := s.work()
+		busy = worked || s.controller.regrouped || s.controller.soon && s.Machine.LastChange() != before
+	}
 }
 
 // runToRest runs until no move is left, and returns how long that took.
@@ -158,20 +162,14 @@ func (s *simulation) runToRest(step time.Duration) time.Duration {
 }
 
 func (s *simulation) beat() {
-	used := make(map[string]uint64)
-	s.Machine.Read(func(state *clusterstate.State) {
-		for _, set := range state.Sets {
-			for _, m := range set.Members {
-				if set.Sealed != nil {
-					used[m.Node.Name] += set.Sealed.File.Bytes
-				}
-			}
-		}
-	})
+	used, footprints := s.measure()
+	if s.steadyUse != nil {
+		used = s.steadyUse
+	}
 	for _, n := range s.nodes {
 		if name := n.ID.Name; !s.down[name] {
 			s.beats.Record(Heartbeat{Node: n.ID, Clock: s.now, MapVersion: cmp.Or(s.frozen[name], s.Machine.AppliedIndex()),
-				Formats: s.formats, Free: simDisk - used[name], Space: s.space[name]})
+				Formats: s.formats, Free: uint64(max(s.diskOf(name)-used[name], 1)), Space: s.space[name], Footprint: footprints[name]})
 		}
 	}
 }
@@ -242,21 +240,6 @@ func (s *simulation) reportsOf(set *clusterstate.ReplicaSet, b *clusterstate.Buc
 func (s *simulation) bytesOf(b *clusterstate.BucketRecord) uint64 {
 	filled := time.Duration(max(min(b.Range.End, s.now.UnixMilli())-b.Range.Start, 0)) * time.Millisecond
 	return uint64(s.bytesPerDay * filled.Hours() / 24 / float64(len(b.SetIDs)))
-}
-
-// copied reports whether the new replica of a set has its samples.
-func (s *simulation) copied(set *clusterstate.ReplicaSet, b *clusterstate.BucketRecord) bool {
-	end, seen := s.copies[set.Intent.ID]
-	if !seen {
-		end = s.now.Add(time.Duration(s.bytesOf(b)/simCopyRate) * time.Second)
-		s.copies[set.Intent.ID] = end
-		s.spent.moves++
-		s.spent.bytes += s.bytesOf(b)
-		if set.Sealed != nil {
-			s.spent.sealedMoves++
-		}
-	}
-	return !s.now.Before(end)
 }
 
 // takeCost returns the work since the last call.

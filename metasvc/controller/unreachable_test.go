@@ -58,7 +58,11 @@ func withSlowMoves(t *testing.T) *simulation {
 }
 
 func TestOptionalMovesLeaveHalfOfTheBudgetToRepairs(t *testing.T) {
-	require.Len(t, withSlowMoves(t).running(), 2)
+	var targets []string
+	for _, m := range withSlowMoves(t).running() {
+		targets = append(targets, m.To.Name)
+	}
+	require.ElementsMatch(t, []string{"n4", "n5", "n6"}, targets)
 }
 
 func TestAMoveToANodeThatCannotBeCalledIsGivenUp(t *testing.T) {

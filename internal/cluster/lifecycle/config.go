@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/cluster/copies"
 	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -24,8 +25,8 @@ import (
 
 const (
 	defaultPageCacheBytes      = 64 << 20
-	defaultFetchBytesPerSecond = 64 << 20
-	defaultFetchers            = 2
+	defaultFetchBytesPerSecond = copies.BytesPerSecond
+	defaultFetchers            = copies.PerNode
 )
 
 // Config configures a Manager. DataDir, Node, Host, Client and Replicas are required.

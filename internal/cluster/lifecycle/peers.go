@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/copies"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -25,20 +26,15 @@ type peers struct {
 }
 
 // others lists the nodes of a set's members that may have its files, without this node
-// and the given ones. The nodes that have built the canonical file come first.
+// and the given ones, in the order of copies.Sources.
 func (p *peers) others(set *metasvc.ReplicaSet, but ...quorate.NodeID) (nodes []quorate.NodeID) {
-	var rest []quorate.NodeID
-	for _, member := range set.Members {
-		if member.Node == p.self || slices.Contains(but, member.Node) {
-			continue
-		}
-		if report := reportOf(set, member.Replica); report != nil && report.File != nil {
+	_, leaves, _ := set.MemberChange()
+	for _, member := range copies.Sources(set, leaves.Replica) {
+		if member.Node != p.self && !slices.Contains(but, member.Node) {
 			nodes = append(nodes, member.Node)
-		} else {
-			rest = append(rest, member.Node)
 		}
 	}
-	return append(nodes, rest...)
+	return nodes
 }
 
 // hasOthers reports whether another node may have a file that the replica here lacks.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/footprint"
 	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -25,7 +26,7 @@ const (
 )
 
 // Report is what the metadata leader knows about a node besides its record. With the zero value, a
-// node takes new buckets and repairs, but no optional moves.
+// node takes new buckets, but no move to it begins.
 type Report struct {
 	// Up means that the node has sent a heartbeat in the last seconds.
 	Up bool
@@ -41,6 +42,8 @@ type Report struct {
 	Space Space
 	// Free is its free space in bytes. 0 means unknown.
 	Free uint64
+	// Footprint has its limits, and the sizes of its open replicas.
+	Footprint footprint.Node
 }
 
 // cutOff reports whether a node sends heartbeats, but could not get a new replica. The replicas
@@ -75,10 +78,11 @@ type Cluster struct {
 	byName map[string]*node
 
 	// These are filled when they are first needed.
-	holders map[quorate.PolicyID][]*node
-	total   *tally
-	periods []*period
-	wanted  *plan
+	holders   map[quorate.PolicyID][]*node
+	total     *tally
+	periods   []*period
+	wanted    *plan
+	committed *budget
 }
 
 // maxWeight is the number of steps into which free space is divided. Nodes that differ by less than

@@ -14,9 +14,13 @@
 // optional. They need a set whose members are all healthy, and a node that is not held down after a
 // failure (see [History]). Sealed sets never move for load.
 //
+// No goal is worth a node that rejects series or runs out of space. So a move begins only if the replica
+// fits on its node, in memory and on disk, beside those that are on their way (budget.go). If it fits nowhere,
+// it waits, and [Move.Blocked] says what is short.
+//
 // The cluster comes to rest, because an optional move improves one goal and harms no earlier one.
 // Each goal is a sum of squares that only falls: of a set's members by zone, of leaders by node, and
-// of replicas by node. Free space can forbid a move for load, but never causes one, so its ups and
+// of replicas by node. Free space and memory can forbid a move for load, but never cause one, so their ups and
 // downs undo nothing. The one exception to the order: a set that rejects writes because most of its
 // nodes are full gives up a zone for space.
 package placement

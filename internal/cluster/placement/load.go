@@ -3,6 +3,7 @@ package placement
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -22,6 +23,8 @@ type balancer struct {
 	*Cluster
 
 	load *tally
+	// planned returns the budget with the balancer's moves.
+	planned func() *budget
 	// takers are the nodes that may get more.
 	takers []*node
 	// sets has the sets that may change, by the index of each member's node.
@@ -55,6 +58,7 @@ func (c *Cluster) balance(p *plan) {
 		if !b.uneven(b.load.replicas) && !b.uneven(b.load.leaders) {
 			continue
 		}
+		b.planned = sync.OnceValue(func() *budget { return c.budget().clone() })
 		for _, bucket := range period.buckets {
 			b.addDrafts(bucket, moving)
 		}
@@ -142,7 +146,7 @@ func (b *balancer) setToGive(from, to *node) (best *draft) {
 
 func (b *balancer) mayMove(d *draft, from, to *node) bool {
 	return !d.pinned && zoneGain(d.nodes, from, to.Zone) >= 0 && to.serves(b.in.State.Policies[d.bucket.Policy]) &&
-		b.in.State.CheckJoins(d.ReplicaSet, to.ID) == nil
+		b.in.State.CheckJoins(d.ReplicaSet, to.ID) == nil && b.planned().lacks(to, b.planned().of(d.ReplicaSet), Load) == 0
 }
 
 func (b *balancer) move(d *draft, from, to *node) {
@@ -152,6 +156,7 @@ func (b *balancer) move(d *draft, from, to *node) {
 	m.urgency, m.rank = b.urgencyOf(m, d.bucket), b.load.replicas[to.index]
 	b.plan.moves = append(b.plan.moves, m)
 
+	b.planned().add(to, b.planned().of(d.ReplicaSet))
 	b.load.move(from, to, d.leader == from)
 	d.pinned, b.moving = true, true // a set's members change one at a time
 }

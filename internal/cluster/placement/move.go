@@ -65,13 +65,20 @@ type Move struct {
 	lostIn *clusterstate.ReplicaSet
 	// urgency orders the moves of one reason, the lowest first. rank then orders those for load, so
 	// that each node gets its first replica before any gets a second. For space, it puts the sets
-	// with the most full nodes first, so that all take writes again before any is finished.
+	// with the most full nodes first, so that all take writes again before any is finished. For
+	// required moves, see rankBySender.
 	urgency, rank int
 	// early means that all nodes which could take the replica are still held down.
 	early bool
+	// restoresWrites means that the set is current, and rejects writes because most of its nodes are full.
+	restoresWrites bool
+	// surplus means that the replica leaves without a replacement.
+	surplus bool
+	// shortage is what the nodes lack, if that blocks the move.
+	shortage Shortage
 }
 
-// The values of Move.Blocked.
+// The values of Move.Blocked, besides those for a shortage.
 const (
 	blockedByQuorum = "the set has lost too many replicas"
 	blockedByTarget = "no node can take the replica"
@@ -92,6 +99,9 @@ func (m Move) String() string {
 	}
 	return fmt.Sprintf("move replica %d of set %d from node %s to %s: %s", m.Replica, m.Set, m.From, m.To, m.Why)
 }
+
+// canWait reports whether the set is complete and works without the move.
+func (m Move) canWait() bool { return m.Reason.optional() && !m.restoresWrites }
 
 // paced reports whether the move copies a sealed file without need, and so at a limited rate.
 func (m Move) paced() bool {

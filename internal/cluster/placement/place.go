@@ -2,6 +2,7 @@ package placement
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -16,21 +17,51 @@ func (c *Cluster) Place(p *clusterstate.Policy, r quorate.TimeRange, shards int)
 	if period := c.periodOf(r); period != nil {
 		others = slices.DeleteFunc(slices.Clone(period.buckets), func(b *clusterstate.BucketRecord) bool { return b.Policy == p.ID })
 	}
-	return c.place(p, shards, c.tallyOf(others))
+	sets, err := c.place(p, shards, c.tallyOf(others))
+	if err != nil {
+		return nil, err
+	}
+	if c.Holders(p) >= scatterFrom {
+		scatter(sets, rand.New(rand.NewPCG(uint64(p.ID), uint64(r.Start))))
+	}
+	var replaced []quorate.ReplicaSetID
+	if old := c.in.State.BucketAt(p.ID, r.Start); old != nil {
+		replaced = old.SetIDs
+	}
+	if !c.ended(r) {
+		b := c.newBudget(replaced...)
+		relief{budget: b, shard: b.ofShard(p, r, shards), holders: c.holdersOf(p)}.apply(sets)
+	}
+	placement := make([][]quorate.NodeID, shards)
+	for shard, members := range sets {
+		placement[shard] = idsOf(members)
+	}
+	return placement, nil
 }
 
 // PlaceAgain chooses the nodes for a set that replaces one which cannot form.
 func (c *Cluster) PlaceAgain(set *clusterstate.ReplicaSet) ([]quorate.NodeID, error) {
-	shards, err := c.place(c.policyOf(set), 1, c.loadAround(set).clone())
+	p := c.policyOf(set)
+	sets, err := c.place(p, 1, c.loadAround(set).clone())
 	if err != nil {
 		return nil, err
 	}
-	return shards[0], nil
+	b := c.newBudget(set.ID)
+	relief{budget: b, shard: b.of(set), holders: c.holdersOf(p)}.apply(sets)
+	return idsOf(sets[0]), nil
+}
+
+func idsOf(nodes []*node) []quorate.NodeID {
+	ids := make([]quorate.NodeID, len(nodes))
+	for i, n := range nodes {
+		ids[i] = n.ID
+	}
+	return ids
 }
 
 // place adds shards to a load. It chooses all leaders first, because a node can only lead a set of
 // which it is a member.
-func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]quorate.NodeID, error) {
+func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]*node, error) {
 	candidates, err := c.candidates(p)
 	if err != nil {
 		return nil, err
@@ -64,13 +95,7 @@ func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]qu
 	}
 	for evenOut(sets, candidates, load) {
 	}
-	placement := make([][]quorate.NodeID, shards)
-	for shard, members := range sets {
-		for _, n := range members {
-			placement[shard] = append(placement[shard], n.ID)
-		}
-	}
-	return placement, nil
+	return sets, nil
 }
 
 // evenOut makes the moves for load that new sets would get at once, and reports whether there were

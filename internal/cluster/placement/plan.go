@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/copies"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -35,6 +36,7 @@ func (c *Cluster) plan() *plan {
 			s.bucket(b)
 		}
 	}
+	c.rankBySender(s.moves)
 	c.wanted = &plan{moves: s.moves}
 	c.balance(c.wanted)
 	slices.SortFunc(c.wanted.moves, func(a, b Move) int {
@@ -42,6 +44,26 @@ func (c *Cluster) plan() *plan {
 			cmp.Compare(a.Set, b.Set), cmp.Compare(a.Replica, b.Replica))
 	})
 	return c.wanted
+}
+
+// rankBySender puts the required copies of sealed files first whose senders have the most left. Otherwise a
+// few nodes would still be sending long after the others are done.
+func (c *Cluster) rankBySender(moves []Move) {
+	left := make(map[*node]int)
+	for i, m := range moves {
+		if m.Bytes == 0 || m.Running || m.Reason.optional() {
+			continue
+		}
+		if sources := c.sourcesOf(m); len(sources) > 0 {
+			left[sources[0]]++
+			moves[i].rank = -left[sources[0]]
+		}
+	}
+}
+
+// sourcesOf returns the nodes that can send the files of a move, in the order in which they are asked.
+func (c *Cluster) sourcesOf(m Move) []*node {
+	return filter(c.appendNodes(nil, copies.Sources(m.set, m.Replica)), func(n *node) bool { return n.Up })
 }
 
 // urgencyOf orders repairs by how many more replicas their sets can lose. Other moves begin with the
@@ -64,11 +86,12 @@ func (c *Cluster) urgencyOf(m Move, b *clusterstate.BucketRecord) int {
 	return later
 }
 
-// movingSets returns the unsealed sets that have a move.
+// movingSets returns the unsealed sets that have a move. One that fits nowhere may wait for ever,
+// so it does not count.
 func (p *plan) movingSets() map[quorate.ReplicaSetID]bool {
 	sets := make(map[quorate.ReplicaSetID]bool)
 	for _, m := range p.moves {
-		if m.set.Sealed == nil {
+		if m.set.Sealed == nil && m.shortage == 0 {
 			sets[m.Set] = true
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -54,7 +55,9 @@ func (s *survey) bucket(b *clusterstate.BucketRecord) {
 		}
 		for i := before; i < len(s.moves); i++ {
 			m := &s.moves[i]
-			m.urgency, m.Blocked = s.urgencyOf(*m, b), s.blocker(*m)
+			m.urgency = s.urgencyOf(*m, b)
+			m.restoresWrites = m.Reason.optional() && b.Range.Contains(s.in.Now.UnixMilli()) && rejectsWrites(set, s.members)
+			m.Blocked, m.shortage = s.blocker(*m)
 		}
 	}
 }
@@ -112,6 +115,10 @@ func (s *survey) eviction(set, overlay *clusterstate.ReplicaSet, member clusters
 		}
 	}
 	switch {
+	case on.State == clusterstate.NodeDraining && s.isSurplus(set, member):
+		m := newMove(set, member, Drain, "its node is draining, and the set has enough other replicas")
+		m.surplus = true
+		return m, true
 	case why != "":
 		m := newMove(set, member, Repair, why)
 		m.lostIn = lostIn
@@ -120,6 +127,23 @@ func (s *survey) eviction(set, overlay *clusterstate.ReplicaSet, member clusters
 		return newMove(set, member, Drain, "its node is draining"), true
 	}
 	return Move{}, false
+}
+
+// isSurplus reports whether a set has as many good replicas as its policy wants without a member.
+func (s *survey) isSurplus(set *clusterstate.ReplicaSet, member clusterstate.Member) bool {
+	if len(set.Members) <= s.policy.Replicas {
+		return false
+	}
+	state, good := s.in.Health(set), 0
+	for _, r := range state.Replicas {
+		if r.Member == member || r.Condition != health.Healthy || r.Unverified {
+			continue
+		}
+		if n := s.nodeOf(r.Member); n.answers() && n.Space < Full {
+			good++
+		}
+	}
+	return good >= s.policy.Replicas && state.CanRemove(member.Replica)
 }
 
 // WhyLost returns why a member must be replaced, or "" if it need not be.
@@ -206,7 +230,10 @@ func (s *survey) optional(set *clusterstate.ReplicaSet) {
 	m.rank = -count(s.members, func(n *node) bool { return n.Space >= Full })
 	m.early = !s.allowsAny(reason, set, from, s.fitZones)
 	if reason == FreeSpace && m.paced() {
-		if set.Cold || set.Sealed.File.Samples == 0 || !s.hasTarget(m) {
+		if set.Cold || set.Sealed.File.Samples == 0 {
+			return
+		}
+		if found, _ := s.hasTarget(m); !found { // a smaller file may fit
 			return
 		}
 		s.relieved[from] = true
@@ -243,19 +270,26 @@ func (s *survey) allowsAny(reason Reason, set *clusterstate.ReplicaSet, from *no
 	return slices.ContainsFunc(zones, func(zone string) bool { return allows(reason, set, s.members, from, zone) })
 }
 
-// blocker returns the value of Move.Blocked.
-func (c *Cluster) blocker(m Move) string {
+// blocker returns the values of Move.Blocked and Move.shortage.
+func (c *Cluster) blocker(m Move) (string, Shortage) {
 	switch {
 	case !c.in.Health(m.set).CanCopy():
-		return blockedByQuorum
+		return blockedByQuorum, 0
 	case c.sealLacksSpace(m.set):
-		return blockedBySeal
-	case m.Reason == Overlay || c.in.State.CheckMovable(m.set) != nil || c.hasTarget(m):
-	case m.Reason == Replicas && len(m.set.Left) > 0: // a node is about to make room
-	case m.Reason != Repair || !c.rebuildable(m):
-		return blockedByTarget
+		return blockedBySeal, 0
+	case m.Reason == Overlay || m.surplus || c.in.State.CheckMovable(m.set) != nil:
+		return "", 0
 	}
-	return ""
+	switch found, shortage := c.hasTarget(m); {
+	case found:
+	case m.Reason == Repair && c.rebuildable(m):
+	case shortage != 0:
+		return "no node has enough " + shortage.String() + " for the replica", shortage
+	case m.Reason == Replicas && len(m.set.Left) > 0: // a node is about to make room
+	default:
+		return blockedByTarget, 0
+	}
+	return "", 0
 }
 
 // sealLacksSpace reports whether disks have filled during the seal of a set or of its overlay, so that

@@ -1,0 +1,86 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+)
+
+// relief takes replicas of new sets off the nodes that have too little memory for them. Otherwise, the
+// last node of a zone would get all shards of the next bucket, which the repair has just kept from it.
+//
+// Memory comes before zones here, because a full node makes senders drop samples. If no node that is up
+// has the memory, an absent one keeps a minority of a set, whose repair then waits like that of today's sets.
+type relief struct {
+	budget *budget
+	// shard is the demand of each new set, and placed the number of them on each node.
+	shard  demand
+	placed map[*node]int
+	// holders are the nodes of the policy, with the absent ones.
+	holders []*node
+}
+
+// apply changes the nodes of new sets. It moves followers first, so that leaders stay spread.
+func (r relief) apply(sets [][]*node) {
+	if r.shard.open.IndexBytes == 0 {
+		return
+	}
+	r.placed = make(map[*node]int)
+	for _, n := range slices.Concat(sets...) {
+		r.placed[n]++
+	}
+	for position := range slices.Backward(sets[0]) {
+		for _, members := range sets {
+			if to := r.target(members, position); to != nil {
+				r.placed[members[position]]--
+				r.placed[to]++
+				members[position] = to
+			}
+		}
+	}
+}
+
+// target returns the node that should take a member's place, or nil if the member stays.
+func (r relief) target(members []*node, position int) *node {
+	from := members[position]
+	before := r.fill(from, 0)
+	if before <= maxFill {
+		return nil
+	}
+	staying := filter(members, func(n *node) bool { return n != from })
+	working := count(staying, (*node).hasRoom)
+	mayBeAbsent := position > 0 && working > len(members)/2
+	targets := filter(r.holders, func(n *node) bool {
+		switch {
+		case slices.Contains(members, n):
+			return false
+		case !n.Absent:
+			return n.hasRoom() && r.gains(n, before)
+		case n.Footprint.SeriesShare == 0: // this leader has never heard of its memory
+			return mayBeAbsent && r.placed[n]+1 < r.placed[from]
+		}
+		return mayBeAbsent && r.gains(n, before)
+	})
+	if len(targets) == 0 {
+		return nil
+	}
+	return slices.MinFunc(targets, func(a, b *node) int {
+		onA, onB := r.fill(a, 1), r.fill(b, 1)
+		return cmp.Or(falseFirst(onA > maxFill, onB > maxFill), falseFirst(a.Absent, b.Absent), compareZones(staying, a, b), cmp.Compare(onA, onB))
+	})
+}
+
+// gains reports whether a replica should go to a node from one that is so full. If that one would
+// reject series, any improvement counts.
+func (r relief) gains(to *node, before float64) bool {
+	if before >= 1 {
+		return r.fill(to, 1) < before
+	}
+	return r.fill(to, 1) <= maxFill
+}
+
+// fill returns the part of its memory that a node needs with its new replicas, and so many more.
+func (r relief) fill(n *node, more int) float64 {
+	open := slices.Concat(r.budget.accounts[n.index].open, slices.Repeat([]demand{r.shard}, r.placed[n]+more))
+	fill, _ := peak(n, open, r.shard.during)
+	return fill
+}

@@ -1,0 +1,274 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+// filled returns a cluster with small files, whose nodes need a part of their memory.
+func filled(t *testing.T, zones string, shardCount int, part float64) *simulation {
+	s := newSimulation(t, zones, shards(shardCount))
+	s.bytesPerDay = 12 * gib
+	s.start().fill(part)
+	return s
+}
+
+// fill sends so many series that the mean node needs a part of simMemory, with three replicas and two open days.
+func (s *simulation) fill(part float64) {
+	s.index = int64(part * simMemory * float64(len(s.nodes)) / 3 / 2)
+	s.beat()
+}
+
+// runWithin is run, with requireWithin after each step.
+func (s *simulation) runWithin(part float64, d, step time.Duration) {
+	s.t.Helper()
+	for range d / step {
+		s.step(step)
+		s.requireWithin(part)
+	}
+}
+
+// requireWithin requires that no node is low on space, or needs more than a part of its memory on any day.
+func (s *simulation) requireWithin(part float64) {
+	s.t.Helper()
+	used, _ := s.measure()
+	for node, bytes := range used {
+		require.LessOrEqual(s.t, bytes, s.diskOf(node)-simKeepFree, "the disk of %s", node)
+	}
+	s.Machine.Read(func(state *clusterstate.State) {
+		for _, b := range state.Buckets {
+			if b.Range.End > s.now.UnixMilli() {
+				s.requireMemory(part, state, b)
+			}
+		}
+	})
+}
+
+func (s *simulation) requireMemory(part float64, state *clusterstate.State, b *clusterstate.BucketRecord) {
+	need := make(map[string]int64)
+	for _, id := range b.SetIDs {
+		for _, m := range state.Sets[id].Members {
+			need[m.Node.Name] += 2 * s.index / int64(len(b.SetIDs))
+		}
+	}
+	for node, bytes := range need {
+		require.LessOrEqual(s.t, float64(bytes)/float64(s.memoryOf(node)), part, "the memory of %s for %v", node, b.Range)
+	}
+}
+
+func (s *simulation) placement() *placement.Cluster {
+	return Placement(s.Machine.Snapshot(), s.now, s.beats.List())
+}
+
+func (s *simulation) isEmpty(node string) bool {
+	return !s.placement().HasReplicas(metatest.Node(node, 1))
+}
+
+// blockers returns the distinct values of Move.Blocked.
+func (s *simulation) blockers() []string {
+	seen := make(map[string]bool)
+	for _, m := range s.controller.Moves() {
+		seen[m.Blocked] = true
+	}
+	return slices.Sorted(maps.Keys(seen))
+}
+
+func (s *simulation) setReplicas(n int) {
+	policy := s.Machine.Snapshot().Policies[1].PolicySpec
+	policy.Replicas = n
+	s.apply(clusterstate.AlterPolicy{ID: 1, Policy: policy, Term: 1, Now: s.now.UnixMilli()})
+}
+
+func (s *simulation) drain(nodes ...string) {
+	for _, node := range nodes {
+		s.apply(clusterstate.DrainNode{Node: metatest.Node(node, 1)})
+	}
+}
+
+const (
+	noMemory = "no node has enough memory for the replica"
+	noDisk   = "no node has enough disk space for the replica"
+)
+
+func TestTheNeighbourOfALostNodeIsNotOverfilledOnAnyDay(t *testing.T) {
+	s := filled(t, "abcabc", 6, 0.58)
+	require.Empty(t, s.placement().Irreplaceable())
+	s.down["n6"] = true
+	s.runWithin(0.9, time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n6"), "the other zones have room")
+	s.runWithin(0.9, 4*metatest.Day, time.Hour)
+	require.True(t, s.isEmpty("n6"))
+
+	s.down["n6"] = false
+	s.runWithin(0.9, 2*time.Hour, time.Minute)
+	s.requireSpread()
+}
+
+func TestARepairThatFitsNowhereIsForeseenAndWaits(t *testing.T) {
+	s := filled(t, "aaaa", 4, 0.78)
+	require.Equal(t, placement.NoMemory, s.placement().Irreplaceable()[metatest.Node("n4", 1)])
+	s.down["n4"] = true
+	s.runWithin(0.9, 4*metatest.Day, time.Hour)
+	require.Equal(t, []string{noMemory}, s.blockers())
+	require.ErrorContains(t, s.controller.pass(t.Context()), "wait for a node with enough memory")
+
+	blocked := s.controller.Moves()[0]
+	_, err := Replacement(s.Machine.Snapshot(), s.now, blocked.Set, blocked.Replica, s.beats.List())
+	require.Equal(t, quorate.Invalid, quorate.KindOf(err), "a repair by hand must not fall back to the dead node")
+
+	s.add("a")
+	s.runWithin(0.9, time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n4"))
+}
+
+func TestASetWithoutQuorumGetsAFounderEvenIfItFitsNowhere(t *testing.T) {
+	s := filled(t, "aaaa", 4, 0.78)
+	_, found := s.placement().Founder(s.setsAt(s.now.AddDate(0, 0, 1))[0])
+	require.True(t, found)
+}
+
+func TestAFullNodeIsReplacedByAnEqualOne(t *testing.T) {
+	s := filled(t, "abc", 6, 0.99)
+	require.Empty(t, s.placement().Irreplaceable(), "three nodes never have a spare one")
+	s.down["n3"] = true
+	s.add("c")
+	s.runWithin(1, time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n3"))
+}
+
+func TestNoMoveOverfillsASmallNode(t *testing.T) {
+	causes := map[string]struct {
+		zone  string
+		cause func(*simulation)
+	}{
+		"repair":   {"b", func(s *simulation) { s.down["n3"] = true }},
+		"drain":    {"b", func(s *simulation) { s.drain("n3") }},
+		"replicas": {"b", func(s *simulation) { s.setReplicas(4) }},
+		"space":    {"b", func(s *simulation) { s.space["n3"] = SpaceLow }},
+		"zones":    {"c", func(*simulation) {}},
+		"load":     {"b", func(*simulation) {}},
+	}
+	// Either is enough for one set, and not for two that move at the same time.
+	shortages := map[string]func(*simulation){
+		noMemory: func(s *simulation) { s.memory["n4"] = simMemory / 8 },
+		noDisk:   func(s *simulation) { s.disk["n4"] = simKeepFree + gib*5/4 },
+	}
+	for name, c := range causes {
+		for blocker, shrink := range shortages {
+			t.Run(name+"/"+blocker, func(t *testing.T) {
+				s := filled(t, "aab", 6, 0.5)
+				shrink(s)
+				s.add(c.zone)
+				c.cause(s)
+				s.runWithin(0.9, 30*time.Minute, time.Minute)
+				require.False(t, s.isEmpty("n4"))
+				if name != "load" { // such moves are planned only if they fit
+					require.Equal(t, []string{blocker}, s.blockers())
+				}
+				s.requireRest(time.Hour)
+			})
+		}
+	}
+}
+
+func TestANewLeaderMovesNothingBeforeItKnowsTheSizes(t *testing.T) {
+	for _, unheard := range [][]string{{"n4"}, {"n2", "n3"}} {
+		w := newWard(t, "a", "b", "c", "c")
+		w.bucket(metatest.Hours(0, 24), "n1 n2 n3")
+		w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n3", 1)})
+		for _, node := range unheard {
+			w.silent[node] = true
+		}
+		v := w.view()
+		v.leadingSince = w.now.Add(-2 * time.Second)
+		actions, err := planDrain(w.cfg, v.index())
+		require.NoError(t, err)
+		require.Empty(t, actions, "without heartbeats of %v", unheard)
+	}
+}
+
+func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {
+	// Each open set has one series, and needs 40 % of a node.
+	for name, c := range map[string]struct {
+		series []uint64
+		fits   bool
+	}{
+		"no churn":         {[]uint64{1, 1}, true},
+		"daily churn":      {[]uint64{3, 3}, false},
+		"a single bad day": {[]uint64{1, 9}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := filled(t, "abc", 1, 0.4)
+			s.run(2*metatest.Day, time.Hour)
+			s.add("c")
+			s.beat()
+			state := s.Machine.Snapshot()
+			for i, series := range c.series {
+				id := state.BucketAt(1, s.now.AddDate(0, 0, i-2).UnixMilli()).SetIDs[0]
+				state.Sets[id].Sealed.File.Series = series
+			}
+			err := Placement(state, s.now, s.beats.List()).CheckFit(s.setsAt(s.now)[0].ID, metatest.Node("n4", 1))
+			if c.fits {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, "would need 120 % of its memory")
+			}
+		})
+	}
+}
+
+func TestADrainDropsSurplusReplicas(t *testing.T) {
+	s := filled(t, "abc", 3, 0.5)
+	s.setReplicas(1)
+	s.requireRest(time.Hour)
+	require.Len(t, s.setsAt(s.now)[0].Members, 3, "without a drain, they stay")
+	s.drain("n2", "n3")
+	s.run(time.Minute, time.Minute)
+	require.True(t, s.isEmpty("n2"))
+	require.True(t, s.isEmpty("n3"))
+	require.Zero(t, s.takeCost().moves)
+}
+
+func TestADrainKeepsAsManyGoodReplicasAsThePolicyWants(t *testing.T) {
+	for name, impair := range map[string]func(*simulation){
+		"silent":   func(s *simulation) { s.down["n2"] = true },
+		"full":     func(s *simulation) { s.space["n2"] = SpaceFull },
+		"draining": func(s *simulation) { s.drain("n2") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := filled(t, "abc", 3, 0.5)
+			s.setReplicas(2)
+			impair(s)
+			s.run(20*time.Second, 20*time.Second)
+			s.drain("n3")
+			s.run(time.Hour, 10*time.Minute)
+			for _, set := range s.Machine.Snapshot().Sets {
+				_, kept := set.MemberOn(metatest.Node("n3", 1))
+				require.True(t, kept, "set %d", set.ID)
+			}
+		})
+	}
+}
+
+func TestADrainOfADeadNodeDropsSurplusReplicasWithTheirOverlays(t *testing.T) {
+	w := newWard(t, "a", "b", "c", "d")
+	base := w.bucket(metatest.Hours(0, 24), "n1 n2 n3")[0]
+	w.Must(t, clusterstate.BeginMembers{Set: base, Add: metatest.Node("n4", 1)})
+	w.carryOut()
+	w.seal(base)
+	overlay := w.overlay(base)
+	w.silent["n3"] = true
+	w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n3", 1)})
+	w.settle(planRepair, planDrain)
+	require.Equal(t, "n1 n2 n4", w.on(base))
+	require.Equal(t, "n1 n2 n4", w.on(overlay))
+}
