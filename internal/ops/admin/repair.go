@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/health"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -39,6 +41,8 @@ type memberAPI struct {
 	client  *metasvc.Client
 	cluster *inspector
 	local   Replicas
+	// beginning makes commands take turns, so that each counts the moves of those before it.
+	beginning sync.Mutex
 }
 
 // repair replaces a replica of a set, and waits until that is done. The replica is that
@@ -151,6 +155,9 @@ func (a *memberAPI) remake(ctx context.Context, node string, set *metasvc.Replic
 	if err != nil {
 		return nil, err
 	}
+	if err := a.checkFit(ctx, set.ID, to); err != nil {
+		return nil, err
+	}
 	leaves := old.Replica
 	if to == old.Node {
 		// A node has at most one replica of a set, so the old one is removed first.
@@ -240,7 +247,7 @@ func (a *memberAPI) members(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	intent, err := a.client.BeginMembers(r.Context(), set, add, remove)
+	intent, err := a.beginIfFits(r.Context(), set, add, remove)
 	if quorate.KindOf(err) == quorate.NotFound {
 		err = fmt.Errorf("%w; quorate ctl sets list shows the sets and their replicas", err)
 	}
@@ -251,6 +258,37 @@ func (a *memberAPI) members(r *http.Request) (any, error) {
 		Set    quorate.ReplicaSetID `json:"set"`
 		Intent metasvc.IntentID     `json:"intent"`
 	}{set, intent}, nil
+}
+
+// beginIfFits begins a change of members, unless the new replica would overfill its node.
+func (a *memberAPI) beginIfFits(ctx context.Context, set quorate.ReplicaSetID, add quorate.NodeID, remove quorate.ReplicaID) (metasvc.IntentID, error) {
+	a.beginning.Lock()
+	defer a.beginning.Unlock()
+	if err := a.checkFit(ctx, set, add); err != nil {
+		return 0, err
+	}
+	return a.client.BeginMembers(ctx, set, add, remove)
+}
+
+// checkFit returns an error if a new replica would overfill a node, which may be zero. A replica that is
+// rebuilt on its own node always fits.
+func (a *memberAPI) checkFit(ctx context.Context, set quorate.ReplicaSetID, to quorate.NodeID) (err error) {
+	if to == (quorate.NodeID{}) {
+		return nil
+	}
+	if err := a.client.ConfirmMap(ctx); err != nil { // it must have the moves that are under way
+		return err
+	}
+	var beats []metasvc.Heartbeat
+	wait, cancel := context.WithTimeout(ctx, reportWithin)
+	defer cancel()
+	// A new metadata leader soon has the heartbeats. A node that is down stays unknown, and may get the replica.
+	_ = waiting.Until(wait, reportWithin/10, func() bool {
+		beats = a.cluster.beatList(ctx)
+		return slices.ContainsFunc(beats, func(b metasvc.Heartbeat) bool { return b.Node == to })
+	})
+	a.client.ReadPlacement(beats, func(c *placement.Cluster) { err = c.CheckFit(set, to) })
+	return err
 }
 
 // transferTimeout bounds the transfer of a set's leadership.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -70,6 +71,7 @@ type watcher struct {
 	// unopened has since when policies have had no bucket for the present.
 	unopened map[quorate.PolicyID]time.Time
 	purges   problems.Purges
+	headroom headroom
 	// damaged has the damaged files of each node, as of its last report.
 	damaged map[quorate.NodeID]map[quorate.ReplicaSetID]string
 }
@@ -261,6 +263,7 @@ func (w *watcher) look(ctx context.Context) {
 	if led {
 		p.Reports = w.cluster.reports(ctx, w.cluster.heardLately(p.Beats))
 		p.Moves = sync.OnceValue(func() []problems.Move { return w.cluster.knownMoves(ctx) })
+		p.Irreplaceable = func() map[quorate.NodeID]placement.Shortage { return w.irreplaceable(p.Beats) }
 		w.memory.See(p.Now, p.Map, p.Leader)
 	} else {
 		p.Reports, p.LostSince = w.cluster.reports(ctx, w.cluster.others()), began

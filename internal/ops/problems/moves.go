@@ -45,6 +45,11 @@ func (l moveList) proceed() bool {
 	return len(l) > 0 && !slices.ContainsFunc(l, func(m Move) bool { return m.Blocked != "" })
 }
 
+// stuck reports whether there are moves, and all of them are blocked.
+func (l moveList) stuck() bool {
+	return len(l) > 0 && !slices.ContainsFunc(l, func(m Move) bool { return m.Blocked == "" })
+}
+
 // left says how much is still to move, such as "12 sets with 3.4 GiB of sealed files".
 func (l moveList) left() string {
 	sets, bytes := make(map[quorate.ReplicaSetID]bool), uint64(0)

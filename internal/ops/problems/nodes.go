@@ -40,6 +40,7 @@ func (f *finder) nodes() {
 		f.space(n)
 		f.clock(n, clocks)
 	}
+	f.headroom(answering)
 }
 
 // silence reports whether a node does not answer, and adds that as a problem.
@@ -93,6 +94,10 @@ func (f *finder) addSilent(n *metasvc.Node, heard time.Time) {
 		p.Self = fmt.Sprintf("Other nodes get its replicas in %s if it stays away and they have room.", left.Round(time.Second))
 	default:
 		p.Self = "Its replicas are copied to other nodes, as far as these have room."
+		if moves := f.movesFrom(n); moves.stuck() {
+			p.Self, p.Command = "Its replicas cannot be replaced now. "+moves.progress(), listMoves
+			p.Todo += " Otherwise remove what blocks the moves, for example by adding a node."
+		}
 	}
 	f.add(p)
 }
@@ -142,19 +147,32 @@ func (f *finder) replicasOn(node quorate.NodeID) (replicas int) {
 	return replicas
 }
 
+func (f *finder) movesFrom(n *metasvc.Node) moveList {
+	return f.movesOf(func(m Move) bool { return m.From == n.ID.Name })
+}
+
 // draining adds a node that is to be emptied and cannot be.
 func (f *finder) draining(n *metasvc.Node) {
 	if n.State != metasvc.NodeDraining {
 		return
 	}
 	replicas := f.replicasOn(n.ID)
-	if replicas == 0 || f.hasRoom(n) {
+	if replicas == 0 {
+		return
+	}
+	moves := f.movesFrom(n)
+	stuck := moves.stuck()
+	if len(moves) == 0 { // the metadata leader has not listed them
+		stuck = !f.hasRoom(n)
+	}
+	if !stuck {
 		return
 	}
 	f.add(Problem{
 		ID: "draining/" + n.ID.String(), Level: Attention, What: n.ID.Name + " cannot be emptied", Nodes: []string{n.ID.Name},
-		Effect: "Nobody notices it. " + setsHave(replicas) + " a replica that no other node can take.",
-		Todo:   "Add a node. Or let it stay: the command ends the draining.", Command: "quorate ctl nodes undrain " + n.ID.Name,
+		Effect: "Nobody notices it. " + setsHave(replicas) + " a replica that cannot move to another node.",
+		Self:   moves.progress(),
+		Todo:   "Add a node, or remove what else blocks the moves. Or let it stay: the command ends the draining.", Command: "quorate ctl nodes undrain " + n.ID.Name,
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -99,6 +100,8 @@ type Picture struct {
 	// Moves returns the moves that the metadata leader still has to make. It is called only if they
 	// explain a problem. Nil means that there are none.
 	Moves func() []Move
+	// Irreplaceable returns the nodes whose replicas would not fit on the others. It may be nil.
+	Irreplaceable func() map[quorate.NodeID]placement.Shortage
 	// Tenants are those that have limits.
 	Tenants []Tenant
 	// Knows reports whether a problem existed a moment ago. Nil means that none did.

@@ -1,0 +1,30 @@
+package admin
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/placement"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// headroomEvery is how often a node rehearses the loss of each node while nobody asks for problems.
+const headroomEvery = 5 * time.Minute
+
+// headroom is the result of the last rehearsal.
+type headroom struct {
+	at            time.Time
+	irreplaceable map[quorate.NodeID]placement.Shortage
+}
+
+// irreplaceable returns the nodes whose loss could not be repaired.
+func (w *watcher) irreplaceable(beats map[quorate.NodeID]metasvc.Heartbeat) map[quorate.NodeID]placement.Shortage {
+	if w.wasAskedLately() || time.Since(w.headroom.at) >= headroomEvery {
+		w.client.ReadPlacement(slices.Collect(maps.Values(beats)), func(c *placement.Cluster) {
+			w.headroom = headroom{time.Now(), c.Irreplaceable()}
+		})
+	}
+	return w.headroom.irreplaceable
+}
