@@ -37,15 +37,16 @@ func herdFaults() []fault {
 // arrive, current writes and queries must go on, and no leader may be lost.
 func (r *trial) endureHerd(sharing int) {
 	until := time.Now().Add(-20 * time.Minute)
-	backlogs := make([][][]byte, herdConnections)
-	for connection := range backlogs {
-		backlogs[connection] = r.newBacklog(connection, sharing, until)
+	senders := make([]herdSender, herdConnections)
+	for i := range senders {
+		s := r.nodes[i%len(r.nodes)]
+		senders[i] = herdSender{s, r.connect(s), r.newBacklog(i, sharing, until)}
 	}
 	r.awaitProbes(r.nodes...)
 	before := r.countElections()
 
 	stop := observe(r.t.Context(), r.nodes, r.nodes[0], time.Now())
-	err := r.deliverAll(backlogs)
+	err := r.deliverAll(senders)
 	seen := stop()
 	r.record("probes.txt", fmt.Sprintf("%s herd\n%v", clockTime(seen.began), seen))
 	r.note("the herd took %v; the longest gaps: %v", seen.since(time.Now()), r.gaps.add("herd", seen))
@@ -68,6 +69,22 @@ func (r *trial) endureHerd(sharing int) {
 	})
 }
 
+// herdSender is one connection of a herd.
+type herdSender struct {
+	to      *server
+	client  *http.Client
+	backlog [][]byte
+}
+
+// connect returns a client with an open connection of its own. Hundreds of TLS handshakes at once
+// would starve the probes, which run in the same process.
+func (r *trial) connect(s *server) *http.Client {
+	client := &http.Client{Transport: &http.Transport{}, Timeout: 30 * time.Second}
+	status, text := sendBy(r.t.Context(), client, http.MethodGet, s.url("/-/healthy"), herdTenant, nil)
+	r.expect(status == http.StatusOK, "%s takes no further connection: %d %s", s.name(), status, text)
+	return client
+}
+
 // newBacklog returns the requests of one connection. Those that share series take turns with the
 // scrapes. These are a millisecond apart, so that the backlogs of two herds never overlap.
 func (r *trial) newBacklog(connection, sharing int, until time.Time) (requests [][]byte) {
@@ -88,15 +105,15 @@ func (r *trial) newBacklog(connection, sharing int, until time.Time) (requests [
 }
 
 // deliverAll sends all backlogs at once, and returns the first error.
-func (r *trial) deliverAll(backlogs [][][]byte) error {
+func (r *trial) deliverAll(senders []herdSender) error {
 	limited, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
 	ctx, fail := context.WithCancelCause(limited)
 	defer fail(nil)
 	var sending sync.WaitGroup
-	for i, requests := range backlogs {
+	for _, sender := range senders {
 		sending.Go(func() {
-			if err := deliver(ctx, r.nodes[i%len(r.nodes)], requests); err != nil {
+			if err := sender.deliver(ctx); err != nil {
 				fail(err)
 			}
 		})
@@ -108,20 +125,20 @@ func (r *trial) deliverAll(backlogs [][][]byte) error {
 	return nil
 }
 
-// deliver sends requests over a connection of its own. Like Prometheus by default, it retries
+// deliver sends the backlog, and closes the connection. Like Prometheus by default, it retries
 // after a 5xx or without an answer, and would drop the samples after any other status.
-func deliver(ctx context.Context, s *server, requests [][]byte) error {
-	client := &http.Client{Transport: &http.Transport{}, Timeout: 30 * time.Second}
-	defer client.CloseIdleConnections()
+func (h herdSender) deliver(ctx context.Context) error {
+	defer h.client.CloseIdleConnections()
+	requests := h.backlog
 	for len(requests) > 0 && ctx.Err() == nil {
-		status, text := sendBy(ctx, client, http.MethodPost, s.url("/api/v1/write"), herdTenant, requests[0])
+		status, text := sendBy(ctx, h.client, http.MethodPost, h.to.url("/api/v1/write"), herdTenant, requests[0])
 		switch status / 100 {
 		case 2:
 			requests = requests[1:]
 		case 0, 5:
 			pause(ctx, time.Second)
 		default:
-			return fmt.Errorf("%s answers %d %s", s.name(), status, text)
+			return fmt.Errorf("%s answers %d %s", h.to.name(), status, text)
 		}
 	}
 	return ctx.Err()
