@@ -55,7 +55,7 @@ func (c *configCheck) run(_ context.Context, p process) error {
 			return err
 		}
 	}
-	if _, err := node.PeerTLS(settings.Peer); err != nil {
+	if err := checkPeerTLS(&settings, p.stderr); err != nil {
 		return err
 	}
 	if _, err := node.ReadTokens(&settings); err != nil {
@@ -79,6 +79,18 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		return err
 	}
 	return printSettings(p.stdout, c.File, config.Changes(config.Default(), settings))
+}
+
+// checkPeerTLS fails for certificates that prevent a start, and warns of those that other nodes would reject.
+func checkPeerTLS(settings *config.Config, warnings io.Writer) error {
+	tls, err := node.PeerTLS(settings.Peer)
+	if err != nil || tls == nil {
+		return err
+	}
+	if fault := tls.Check(settings.NodeName); fault != nil {
+		_, err = fmt.Fprintln(warnings, "peer.cert_file:", fault)
+	}
+	return err
 }
 
 // doubtsOf lists what a valid tenants file may not achieve.

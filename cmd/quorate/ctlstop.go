@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ type ctlNodesOkToStop struct {
 
 // Help returns the detailed help.
 func (*ctlNodesOkToStop) Help() string {
-	return `The answer is yes if the metadata and every open set keep a majority of caught-up voters without the node, and every sealed set a readable copy.
+	return `The answer is yes if the metadata and every open set keep a majority of caught-up voters without the node, and every sealed set a readable copy. It is no if faulty certificates would keep the node from returning.
 
 Use --wait before you stop a node. After its yes, the node counts as stopped, so two nodes that must not stop together never both get one. Without --wait, the command changes nothing.
 
@@ -110,6 +111,8 @@ func (c *ctlNodesOkToStop) conclude(p process, verdict admin.StopVerdict) (err e
 		err = c.printOne(p, verdict)
 	case verdict.OK:
 		_, err = fmt.Fprintf(p.stdout, "%s can stop: all sets and the metadata stay available\n", verdict.Node)
+	case slices.ContainsFunc(verdict.Obstacles, func(o admin.Obstacle) bool { return len(o.Sets) == 0 }):
+		_, err = fmt.Fprintf(p.stdout, "%s may not return after a stop\n%s", verdict.Node, describeObstacles(verdict.Obstacles))
 	default:
 		_, err = fmt.Fprintf(p.stdout, "%s is needed by\n%s", verdict.Node, describeObstacles(verdict.Obstacles))
 	}
@@ -126,6 +129,10 @@ func (c *ctlNodesOkToStop) conclude(p process, verdict admin.StopVerdict) (err e
 func describeObstacles(obstacles []admin.Obstacle) string {
 	var text strings.Builder
 	for _, o := range obstacles {
+		if len(o.Sets) == 0 {
+			fmt.Fprintf(&text, "  %s\n", o.Why)
+			continue
+		}
 		var names []string
 		for _, set := range o.Sets[:min(len(o.Sets), setsNamed)] {
 			if set == quorate.MetaReplicaSet {
