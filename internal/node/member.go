@@ -278,7 +278,8 @@ func lookup(ctx context.Context, address string) []string {
 // metadata nodes that were found while entering the cluster.
 func (m *member) openMeta(ctx context.Context, known []metalink.MetaNode) (*metanode.Service, error) {
 	s, err := metanode.Open(ctx, metanode.Config{
-		Settings: m.settings, Live: m.live, Identity: &m.identity, Spec: m.spec(), Formats: m.formats, Host: m.host, Reaches: m.links.Reaches,
+		Settings: m.settings, Live: m.live, Identity: &m.identity, Spec: m.spec(), Formats: m.formats, Host: m.host,
+		Reaches: m.links.Reaches, Impaired: m.fitness.IsImpaired,
 		Link: metalink.Config{
 			Self: m.identity.Node, Port: m.port, Greeter: m.greeter, Addresses: m.joinAddresses(), Address: m.spec().Address,
 			Formats: quorate.SupportedFormats(), Lookup: lookup, Met: m.metNodes, Logger: m.logger, Registerer: m.options.Registry,

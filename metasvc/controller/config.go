@@ -58,6 +58,8 @@ type Config struct {
 	// Reaches reports whether this node can call another, directly or through a third. Nil means
 	// that it can call all.
 	Reaches func(quorate.NodeID) bool
+	// Impaired reports whether a node is slow or keeps crashing. Nil means that none is.
+	Impaired func(quorate.NodeID) bool
 	// Removed is told the deleted tenants whose samples are being removed. Nodes then say in
 	// their heartbeats which sealed sets have none. It may be nil.
 	Removed func([]quorate.TenantID)

@@ -328,7 +328,7 @@ func (c *Controller) nodesView(s *clusterstate.State, now time.Time, held tenure
 		state: s, now: now, self: c.cfg.Node.ID, beats: c.cfg.Heartbeats(),
 		term: held.term, leadingSince: held.since, seen: held.seen, begun: held.begun, search: held.search, quiet: c.quiet.since(), maxOldSets: c.cfg.MaxOldSets,
 		steady: held.clock.runs(now, c.cfg.DropAfterLeading), mapVersion: c.cfg.MapVersion, nodesDeclare: c.cfg.NodesDeclare,
-		replaceAfter: c.cfg.ReplaceAfter, history: held.history, leased: held.floor.at(now), reaches: c.cfg.Reaches,
+		replaceAfter: c.cfg.ReplaceAfter, history: held.history, leased: held.floor.at(now), reaches: c.cfg.Reaches, impaired: c.cfg.Impaired,
 	}.index()
 }
 

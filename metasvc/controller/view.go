@@ -38,8 +38,8 @@ type view struct {
 	// mapVersion returns the version of this node's map. If it is nil, the
 	// heartbeats tell the version.
 	mapVersion func() uint64
-	// reaches is Config.Reaches. It may be nil.
-	reaches func(quorate.NodeID) bool
+	// reaches and impaired are those of Config. They may be nil.
+	reaches, impaired func(quorate.NodeID) bool
 	// leased is a version that every node with a map lease has, whatever its heartbeats say.
 	leased uint64
 	// begun is when this leader first saw each current change of members.

@@ -140,6 +140,7 @@ func (s *Service) newController(group *raftset.Group, machine *metasvc.StateMach
 		MetaGroup:         metaGroup{group},
 		DefaultPolicy:     registry.PolicyOf(metasvc.DefaultPolicy(), s.config.Settings.Buckets),
 		Reaches:           s.config.Reaches,
+		Impaired:          s.config.Impaired,
 		NodesDeclare:      true,
 		Heartbeats:        s.beats.List,
 		Removed:           s.beats.SetRemoved,

@@ -49,6 +49,8 @@ type Config struct {
 	Known func() []metalink.MetaNode
 	// Reaches reports whether this node can call another. It may be nil.
 	Reaches func(quorate.NodeID) bool
+	// Impaired reports whether a node is slow or keeps crashing. It may be nil.
+	Impaired func(quorate.NodeID) bool
 	// Holds is told whether a replica runs here, and Fail why the node cannot continue.
 	Holds func(bool)
 	Fail  func(reason error)

@@ -34,6 +34,8 @@ type Report struct {
 	Unreachable bool
 	// Stale means that the map in its last heartbeat is too old for a lease.
 	Stale bool
+	// Impaired means that it is much slower than its peers, or keeps crashing (PROTOCOL 49).
+	Impaired bool
 	// Absent means that it has been silent for longer than a restart takes. It gets no replica that
 	// another node can take.
 	Absent bool
@@ -97,7 +99,7 @@ type node struct {
 	index int
 	// weight is its free space relative to the emptiest node's, from 1 to maxWeight.
 	weight int
-	// held means that it has failed recently. steady is how long it has been up since that ended, or
+	// held means that it is impaired, or has failed recently. steady is how long it has been up since that ended, or
 	// since it was first heard.
 	held   bool
 	steady time.Duration
@@ -114,6 +116,7 @@ func New(in Input) *Cluster {
 		n := &node{Node: record, Report: in.Reports[record.ID], index: i, weight: maxWeight}
 		past := in.History.nodes[n.ID]
 		n.held, n.steady, n.resting = past.held(in.Now), past.steady(in.Now), in.Now.Before(past.restUntil)
+		n.held = n.held || n.Impaired
 		if n.stores() && !n.Absent {
 			maxFree = max(maxFree, n.Free)
 		}

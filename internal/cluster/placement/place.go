@@ -74,7 +74,7 @@ func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]*n
 			if p.Replicas == 1 {
 				byLeaders = 0 // the leader has all the samples, so free space decides
 			}
-			return cmp.Or(compareFitness(a, b), byLeaders, load.compareShare(a, b),
+			return cmp.Or(compareFitness(a, b), falseFirst(a.Impaired, b.Impaired), byLeaders, load.compareShare(a, b),
 				cmp.Compare(total.leaders[a.index], total.leaders[b.index]), total.compareShare(a, b))
 		})
 		sets[shard] = []*node{leader}
@@ -104,6 +104,9 @@ func evenOut(sets [][]*node, candidates []*node, load *tally) (moved bool) {
 	for _, members := range sets {
 		for i, from := range members {
 			at := slices.IndexFunc(candidates, func(to *node) bool {
+				if to.Impaired {
+					return false
+				}
 				return load.overloaded(from, to) && (i > 0 || load.leaders[from.index] > load.leaders[to.index]) &&
 					compareFitness(to, from) <= 0 && zoneGain(members, from, to.Zone) >= 0 && !slices.Contains(members, to)
 			})
