@@ -45,7 +45,8 @@ type sample struct {
 // figures are the typical delays of a node.
 type figures struct{ sync, late time.Duration }
 
-// medianOf returns the figures that at least half of some nodes reach. There must be one.
+// medianOf returns the figures that most of some nodes reach. There must be one. With the lower median, one
+// fast node of three would make the other two impaired.
 func medianOf(nodes []figures) figures {
 	syncs, lates := make([]time.Duration, len(nodes)), make([]time.Duration, len(nodes))
 	for i, f := range nodes {
@@ -53,7 +54,7 @@ func medianOf(nodes []figures) figures {
 	}
 	slices.Sort(syncs)
 	slices.Sort(lates)
-	middle := (len(nodes) - 1) / 2
+	middle := len(nodes) / 2
 	return figures{sync: syncs[middle], late: lates[middle]}
 }
 

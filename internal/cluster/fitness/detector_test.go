@@ -81,8 +81,8 @@ func TestProtocol49OnlyANodeThatStaysMuchSlowerThanItsPeersIsImpaired(t *testing
 		{"on a machine that its peers load", []behavior{always(sample{late: 40 * ms}), always(loaded), always(loaded)}, nil},
 		{"all slow, this one first and last", []behavior{during(100, 310, slow), during(110, 300, slow), during(110, 300, slow)}, nil},
 		{"three times as slow", []behavior{always(sample{sync: 90 * ms}), always(sample{sync: 30 * ms})}, nil},
-		{"two of three slow", []behavior{always(slow), always(slow), healthy}, []string{"30 slow_disk"}},
-		{"one of four faster", []behavior{always(slow), always(slow), always(slow), healthy}, nil},
+		{"two of five slow", []behavior{always(slow), always(slow), healthy, healthy, healthy}, []string{"30 slow_disk"}},
+		{"one of three faster", []behavior{always(slow), always(slow), healthy}, nil},
 		{"alone", []behavior{always(slow)}, nil},
 		{
 			"starved whenever it leads", among(during(0, 40, starved).except(180, 220, starved).except(480, 520, starved)),
