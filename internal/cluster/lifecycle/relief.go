@@ -122,7 +122,7 @@ func (r *relief) better(g *raftset.Group, now time.Time) (to replicaID, ok bool)
 	for _, v := range successors(g, now) {
 		space, known := r.spaceOf(v.Node, now)
 		if !known {
-			space = r.space() // so that it is no reason for a transfer
+			continue // it may be short of space, and would hand the set back
 		}
 		if h := handicapOf(r.fitness.Of(v.Node), space); h < best {
 			to, best = v.Replica, h
