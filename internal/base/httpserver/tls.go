@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 
 	"github.com/prometheus/common/config"
 	"github.com/prometheus/exporter-toolkit/web"
@@ -15,8 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/base/tlsfiles"
 )
 
-// webTLS follows the certificates that a web configuration names. The pair and the clients' CAs are
-// reloaded separately, so that a bad renewal never keeps a withdrawn CA trusted.
+// webTLS follows the certificates that a web configuration names. The clients' CAs are only watched.
+// They always count as their file has them, because an emptied file may be meant to shut clients out.
 type webTLS struct {
 	file            *webFile
 	pair, clientCAs *tlsfiles.Reloader
@@ -54,36 +53,18 @@ func (t *webTLS) filesOf(c *web.TLSConfig) (pair, clientCAs tlsfiles.Files) {
 
 func (t *webTLS) reload(settings *web.TLSConfig) {
 	pair, clientCAs := t.filesOf(settings)
-	t.pair.Reload(pair, t.tryPair, t.file.logger)
-	t.clientCAs.Reload(clientCAs, (*tlsfiles.Bundle).CheckCAs, t.file.logger)
+	t.pair.Reload(pair, tryPair, t.file.logger)
+	t.clientCAs.Reload(clientCAs, func(*tlsfiles.Bundle) error { return nil }, t.file.logger)
 }
 
 // tryPair returns why clients would reject a pair. A server cannot know which CAs they trust, or which
-// of its names they use. So it misses a wrong CA, and a certificate that keeps only an unused name.
-func (t *webTLS) tryPair(b *tlsfiles.Bundle) error {
-	if err := b.CheckLeaf(x509.ExtKeyUsageServerAuth); err != nil {
-		return err
-	}
-	old, renewed := t.pair.InUse().Chain[0], b.Chain[0]
-	if len(hostsOf(old)) == 0 || coversAHostOf(renewed, old) || coversAHostOf(old, renewed) { // either may have a wildcard
-		return nil
-	}
-	return fmt.Errorf("the certificate in %s is for %q, and clients expect one of %q; a change of all names needs a restart",
-		b.Files.Cert.Path, hostsOf(renewed), hostsOf(old))
-}
+// names they use. So it misses a wrong CA and a wrong name.
+func tryPair(b *tlsfiles.Bundle) error { return b.CheckLeaf(x509.ExtKeyUsageServerAuth) }
 
-func hostsOf(c *x509.Certificate) []string {
-	names := slices.Clone(c.DNSNames)
-	for _, ip := range c.IPAddresses {
-		names = append(names, ip.String())
-	}
-	return names
-}
-
-func coversAHostOf(c, other *x509.Certificate) bool {
-	return slices.ContainsFunc(hostsOf(other), func(host string) bool {
-		return slices.Contains(c.DNSNames, host) || c.VerifyHostname(host) == nil
-	})
+// statusOfClientCAs reports any fault of their file as one in use, since each handshake reads it.
+func (t *webTLS) statusOfClientCAs() tlsfiles.Status {
+	status := t.clientCAs.Status()
+	return tlsfiles.Status{Expiry: status.Expiry, InUse: cmp.Or(status.Rejected, t.clientCAs.InUse().CheckCAs())}
 }
 
 // handshakeConfig returns the configuration for one new connection. As in Prometheus, it reads the files.
@@ -94,21 +75,16 @@ func (t *webTLS) handshakeConfig() (*tls.Config, error) {
 		return nil, fmt.Errorf("%s no longer has certificates, and plain HTTP needs a restart", t.file.path)
 	}
 	t.reload(&settings)
-	hasClientCAs := settings.ClientCAs != "" || settings.ClientCAsText != ""
 
-	// The toolkit translates the options. It must not read the files, which may be the rejected ones.
+	// The toolkit translates the options. It must not read the pair's files, which may be the rejected ones.
 	inUse := t.pair.InUse()
 	settings.TLSCertPath, settings.TLSCert = "", string(inUse.CertPEM)
 	settings.TLSKeyPath, settings.TLSKey = "", config.Secret(inUse.KeyPEM)
-	settings.ClientCAs, settings.ClientCAsText = "", ""
 	c, err := web.ConfigToTLSConfig(&settings)
 	if err != nil {
 		return nil, err
 	}
 	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &inUse.Pair, nil }
-	if hasClientCAs {
-		c.ClientCAs = tlsfiles.Pool(t.clientCAs.InUse().CAs)
-	}
 	return c, nil
 }
 
@@ -143,7 +119,7 @@ func (s *Server) ReloadCertificates() (status tlsfiles.Status, ok bool) {
 	if content.TLS.IsEnabled() {
 		s.tls.reload(&content.TLS)
 	}
-	status = s.tls.pair.Status().Merge(s.tls.clientCAs.Status())
+	status = s.tls.pair.Status().Merge(s.tls.statusOfClientCAs())
 	status.Rejected = cmp.Or(status.Rejected, err)
 	return status, true
 }

@@ -71,8 +71,6 @@ func TestARenewedCertificateIsServedOnlyIfItWorks(t *testing.T) {
 		rejected string
 	}{
 		"the same name":    {ca.Issue(t, siteName), ""},
-		"a wildcard":       {ca.Issue(t, "*.example.org"), ""},
-		"another name":     {ca.Issue(t, "other.example.org"), "clients expect"},
 		"for clients only": {ca.Issue(t, siteName, testcerts.Only(x509.ExtKeyUsageClientAuth)), "serverAuth"},
 		"the old key":      {&testcerts.Pair{CertPEM: ca.Issue(t, siteName).CertPEM, KeyPEM: old.KeyPEM}, "does not match"},
 	} {
@@ -95,6 +93,14 @@ func TestARenewedCertificateIsServedOnlyIfItWorks(t *testing.T) {
 	}
 }
 
+func TestTheNamesOfACertificateChangeWithoutARestart(t *testing.T) {
+	ca := testcerts.NewCA(t)
+	s := serveSite(t, serverTLS, ca.Issue(t, "placeholder.example.org"), ca)
+	ca.Issue(t, siteName).Write(t, s.path("cert.pem"), s.path("key.pem"))
+	_, err := s.connect(t, nil)
+	require.NoError(t, err)
+}
+
 func TestABadRenewalLetsNoOtherClientIn(t *testing.T) {
 	ca, next := testcerts.NewCA(t), testcerts.NewCA(t)
 	s := serveSite(t, mutualTLS+"  client_allowed_sans: [app]\n", ca.Issue(t, siteName), ca)
@@ -102,11 +108,16 @@ func TestABadRenewalLetsNoOtherClientIn(t *testing.T) {
 		_, err := s.connect(t, client)
 		return err == nil
 	}
-	testcerts.WriteCertificates(t, s.path("ca.pem"))
-	require.ErrorContains(t, s.status().Rejected, "ca.pem has no certificate")
 	require.True(t, admits(ca.Issue(t, "app")))
 	require.False(t, admits(ca.Issue(t, "other")))
 	require.False(t, admits(nil))
+
+	require.NoError(t, os.Remove(s.path("ca.pem")))
+	require.ErrorContains(t, s.status().InUse, "ca.pem")
+	require.False(t, admits(ca.Issue(t, "app")))
+	testcerts.WriteCertificates(t, s.path("ca.pem"))
+	require.ErrorContains(t, s.status().InUse, "ca.pem has no certificate")
+	require.False(t, admits(ca.Issue(t, "app")))
 
 	require.NoError(t, os.Remove(s.path("key.pem")))
 	testcerts.WriteCertificates(t, s.path("ca.pem"), next)
