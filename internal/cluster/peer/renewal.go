@@ -115,6 +115,9 @@ func (r *renewal) try(b *tlsfiles.Bundle) error {
 	}
 	inUse := r.tls.reloader.InUse()
 	verdict := checkOwnCAs(b)
+	if r.tls.reloader.Status().InUse != nil || r.checkAlone(inUse) != nil {
+		return r.tryAfterFault(b, verdict)
+	}
 	if b == inUse && verdict == nil {
 		return nil // the usual case costs no message
 	}
@@ -129,6 +132,19 @@ func (r *renewal) try(b *tlsfiles.Bundle) error {
 		verdict = nil // a node need not trust its own CA
 	}
 	return verdict
+}
+
+// tryAfterFault is try while the bundle in use fails, and so is no measure. A bundle must then work with one of
+// the nodes that answer. If none does, the result is that of the node's own CAs.
+func (r *renewal) tryAfterFault(b *tlsfiles.Bundle, ownCAs error) error {
+	r.askMembers()
+	err := ownCAs
+	for _, answer := range r.answers {
+		if err = answer.check(b); err == nil {
+			return nil
+		}
+	}
+	return err
 }
 
 func (r *renewal) checkAlone(b *tlsfiles.Bundle) error {

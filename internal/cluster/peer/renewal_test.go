@@ -95,6 +95,21 @@ func TestAWrongRenewalBreaksNoConnection(t *testing.T) {
 	}
 }
 
+func TestAWrongRenewalAfterAnExpiryStaysReported(t *testing.T) {
+	ca, other := testcerts.NewCA(t), testcerts.NewCA(t)
+	n1, _ := openTwo(t, ca, ca)
+	n1.renew(t, ca.Issue(t, "n1", testcerts.Valid(-2*time.Hour, -time.Hour)), ca)
+	own := n1.renewal.tls
+	own.reloader.Reload(own.files, func(*tlsfiles.Bundle) error { return nil }, n1.logger) // as if it had expired in use
+	n1.renew(t, other.Issue(t, "n1"), other)
+	for range 2 {
+		status, _ := n1.ReloadCertificates(t.Context())
+		require.ErrorContains(t, status.InUse, "the CAs of node n2 reject")
+	}
+	n1.renew(t, ca.Issue(t, "n1"), ca)
+	n1.accepts(t)
+}
+
 func TestARotationOfTheCAWorksAtEveryStep(t *testing.T) {
 	old, next := testcerts.NewCA(t), testcerts.NewCA(t)
 	n1, n2 := openTwo(t, old, old)
