@@ -35,16 +35,17 @@ groups:
 
   - alert: QuorateWritesFailing
     # The standby of a healthy HA pair gets 503 between the elected server's scrapes, and so does a backlog over its tenant's rate.
-    # The second half is for clusters of 0.5.0 and earlier, which do not count by protocol.
+    # The second half is for nodes of 0.5.0 and earlier, which do not count by protocol.
     expr: |
       sum by (cluster, protocol) (rate(quorate_write_requests_total{result="failed"}[5m]))
         / sum by (cluster, protocol) (rate(quorate_write_requests_total{result!="deferred"}[5m])) > 0.05
       or
-      sum by (cluster) (rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
+      sum by (cluster) ((rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
           or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", ""))
-        / sum by (cluster) (rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
-          or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", "")) > 0.05
-        unless on (cluster) quorate_write_requests_total
+          unless on (cluster, instance) quorate_write_requests_total)
+        / sum by (cluster) ((rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
+          or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", ""))
+          unless on (cluster, instance) quorate_write_requests_total) > 0.05
     for: 5m
     labels: {severity: critical}
     annotations:

@@ -96,6 +96,7 @@ tests:
   - {series: 'quorate_pairs_deferred_requests_total{instance="a"}', values: '0+410x15'}
   - {series: 'quorate_remote_write_standby_requests_total{instance="a"}', values: '0+200x15'}
   - {series: 'quorate_remote_write_throttled_requests_total{instance="a"}', values: '0+200x15'}
+  - {series: 'quorate_write_requests_total{instance="upgraded", protocol="remote_write", result="accepted"}', values: '0+90x15'}
   alert_rule_test:
   - alertname: QuorateWritesFailing
     eval_time: 15m
