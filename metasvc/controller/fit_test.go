@@ -145,6 +145,39 @@ func TestAFullNodeIsReplacedByAnEqualOne(t *testing.T) {
 	require.True(t, s.isEmpty("n3"))
 }
 
+func TestAnOverfullLostNodeIsNoReasonToOverfillItsSuccessor(t *testing.T) {
+	s := filled(t, "abc", 6, 0.525)
+	s.memory["n3"], s.memory["n4"] = simMemory/2, simMemory/2
+	s.beat()
+	s.down["n3"] = true
+	s.run(time.Hour, time.Minute)
+	s.add("c")
+	s.run(time.Hour, time.Minute)
+	require.Equal(t, []string{noMemory}, s.blockers())
+}
+
+func TestAMissingReplicaReturnsToANearlyFullNode(t *testing.T) {
+	s := filled(t, "abc", 6, 0.475)
+	s.memory["n3"] = simMemory / 2
+	s.beat()
+	set := s.setsAt(s.now)[0]
+	member, _ := set.MemberOn(metatest.Node("n3", 1))
+	s.apply(clusterstate.BeginMembers{Set: set.ID, Remove: member.Replica})
+	s.runWithin(1, time.Hour, time.Minute)
+	rebuilt, found := s.Machine.Snapshot().Sets[set.ID].MemberOn(member.Node)
+	require.True(t, found)
+	require.NotEqual(t, member.Replica, rebuilt.Replica)
+}
+
+func TestAMoveSaysThatItsOnlyTargetIsLowOnSpace(t *testing.T) {
+	s := filled(t, "abc", 3, 0.5)
+	s.space["n4"] = SpaceLow
+	s.add("c")
+	s.drain("n3")
+	s.run(10*time.Minute, time.Minute)
+	require.Equal(t, []string{noDisk}, s.blockers())
+}
+
 func TestNoMoveOverfillsASmallNode(t *testing.T) {
 	causes := map[string]struct {
 		zone  string

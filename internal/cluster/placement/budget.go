@@ -14,7 +14,10 @@ const (
 	maxFill = 0.9
 	// maxFillForLoad is where the status begins to warn. Even load is not worth that.
 	maxFillForLoad = 0.8
-	// maxFillAmongFull applies if all sets of the node have another member that is at least as full. The
+	// maxFillForMissing applies if a set has too few members. A broken replica is rebuilt by removing it
+	// and adding it again, and must not stay away because its node was nearly full all along.
+	maxFillForMissing = 1.0
+	// maxFillAmongFull applies if all sets of the node have another live member that is at least as full. The
 	// fullest member limits a set, so the move harms none. Without this, a node that was at its limit
 	// could not be replaced by an equal one.
 	maxFillAmongFull = 1.1
@@ -159,7 +162,7 @@ func (b *budget) hasMemory(n *node, open []demand, during quorate.TimeRange, rea
 	asFull := func(m clusterstate.Member) bool {
 		other := b.cluster.nodeOf(m)
 		theirs, _ := peak(other, b.accounts[other.index].open, during)
-		return other != n && theirs >= fill
+		return other != n && !other.Absent && theirs >= fill
 	}
 	harmed := func(d demand) bool {
 		return d.during.Overlaps(during.Start, during.End-1) && !slices.ContainsFunc(d.members, asFull)
@@ -168,10 +171,14 @@ func (b *budget) hasMemory(n *node, open []demand, during quorate.TimeRange, rea
 }
 
 func fillLimit(reason Reason) float64 {
-	if reason == Load {
+	switch reason {
+	case Load:
 		return maxFillForLoad
+	case Replicas:
+		return maxFillForMissing
+	default:
+		return maxFill
 	}
-	return maxFill
 }
 
 // peak returns the most that some open replicas need on a node during a time: the part of its memory

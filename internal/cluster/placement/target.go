@@ -84,7 +84,11 @@ func (c *Cluster) hasTarget(m Move) (found bool, all Shortage) {
 	members := c.appendNodes(nil, m.set.Members)
 	d := c.budget().of(m.set)
 	for _, n := range c.holdersOf(c.policyOf(m.set)) {
-		if !c.takes(n, m, members) {
+		if !c.mayJoin(n, m, members) {
+			continue
+		}
+		if n.Space > Ample {
+			all |= NoDisk
 			continue
 		}
 		s := c.budget().lacks(n, d, m.Reason)
@@ -98,7 +102,12 @@ func (c *Cluster) hasTarget(m Move) (found bool, all Shortage) {
 
 // takes reports whether a node could take the new replica of a move, if it fits. members are the set's nodes.
 func (c *Cluster) takes(n *node, m Move, members []*node) bool {
-	if n.Absent || n.cutOff() || n.Lost != "" || n.Space > Ample || slices.Contains(members, n) {
+	return n.Space <= Ample && c.mayJoin(n, m, members)
+}
+
+// mayJoin is takes, whatever the node's free space is.
+func (c *Cluster) mayJoin(n *node, m Move, members []*node) bool {
+	if n.Absent || n.cutOff() || n.Lost != "" || slices.Contains(members, n) {
 		return false
 	}
 	if m.Reason.optional() && (!n.Up || !allows(m.Reason, m.set, members, c.byID[m.From], n.Zone)) {
