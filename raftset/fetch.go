@@ -49,12 +49,13 @@ func (f *fetches) has(from quorate.NodeID, index, term uint64, payload []byte) b
 // take begins to fetch what a manifest names. A leader that asks again, having
 // lost patience, waits with whom it asked first; another manifest takes the
 // place of the one that is being fetched.
+//
+// Nothing is fetched for a leader of an earlier term, but it is told to go on. The
+// library then rejects the installation with this replica's term, and the leader
+// steps down. A rejection here would name no term, so the leader would ask for ever.
 func (f *fetches) take(in inbound) error {
 	g := f.transport.group
-	if in.term < g.raft.CurrentTerm() {
-		return refuse(refusedStale)
-	}
-	if g.host.cfg.Fetch == nil {
+	if in.term < g.raft.CurrentTerm() || g.host.cfg.Fetch == nil {
 		answer, err := reply(nil)
 		if err == nil {
 			in.answer(answer)

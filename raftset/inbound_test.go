@@ -41,19 +41,18 @@ func TestProtocol2MessagesForOthersAreRefused(t *testing.T) {
 			message []byte
 			want    verdict
 		}{
-			"another set":                 {leader.member.Node, with(func(e *envelope) { e.set = otherSet }).voteRequest(vote), refusedNotOpen},
-			"another replica":             {leader.member.Node, with(func(e *envelope) { e.to = 9 }).voteRequest(vote), refusedReplica},
-			"a vote for a stranger":       {member(9).Node, with(func(e *envelope) { e.from = 9 }).voteRequest(vote), refusedSender},
-			"a pre-vote for a stranger":   {member(9).Node, with(func(e *envelope) { e.from, e.kind = 9, askPreVote }).preVoteRequest(pre), refusedSender},
-			"a stranger that hands over":  {member(9).Node, with(func(e *envelope) { e.from, e.kind = 9, askElection }).electionRequest(term), refusedSender},
-			"a vote from another node":    {member(9).Node, e.voteRequest(vote), refusedSender},
-			"entries from another node":   {member(9).Node, appended(e), refusedSender},
-			"another life of the node":    {quorate.NodeID{Name: leader.member.Node.Name}, appended(e), refusedSender},
-			"a flipped bit":               {leader.member.Node, flipped, refusedMalformed},
-			"nothing":                     {leader.member.Node, nil, refusedMalformed},
-			"a kind that is not known":    {leader.member.Node, with(func(e *envelope) { e.kind = 99 }).electionRequest(term), refusedMalformed},
-			"a body that is another's":    {leader.member.Node, with(func(e *envelope) { e.kind = askInstall }).voteRequest(vote), refusedMalformed},
-			"a manifest of an older term": {leader.member.Node, with(func(e *envelope) { e.kind = askPrepare }).prepareRequest(term-1, 0, 0, nil), refusedStale},
+			"another set":                {leader.member.Node, with(func(e *envelope) { e.set = otherSet }).voteRequest(vote), refusedNotOpen},
+			"another replica":            {leader.member.Node, with(func(e *envelope) { e.to = 9 }).voteRequest(vote), refusedReplica},
+			"a vote for a stranger":      {member(9).Node, with(func(e *envelope) { e.from = 9 }).voteRequest(vote), refusedSender},
+			"a pre-vote for a stranger":  {member(9).Node, with(func(e *envelope) { e.from, e.kind = 9, askPreVote }).preVoteRequest(pre), refusedSender},
+			"a stranger that hands over": {member(9).Node, with(func(e *envelope) { e.from, e.kind = 9, askElection }).electionRequest(term), refusedSender},
+			"a vote from another node":   {member(9).Node, e.voteRequest(vote), refusedSender},
+			"entries from another node":  {member(9).Node, appended(e), refusedSender},
+			"another life of the node":   {quorate.NodeID{Name: leader.member.Node.Name}, appended(e), refusedSender},
+			"a flipped bit":              {leader.member.Node, flipped, refusedMalformed},
+			"nothing":                    {leader.member.Node, nil, refusedMalformed},
+			"a kind that is not known":   {leader.member.Node, with(func(e *envelope) { e.kind = 99 }).electionRequest(term), refusedMalformed},
+			"a body that is another's":   {leader.member.Node, with(func(e *envelope) { e.kind = askInstall }).voteRequest(vote), refusedMalformed},
 		} {
 			wantVerdict(t, n, m.from, m.message, m.want, name)
 		}
