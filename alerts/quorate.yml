@@ -89,7 +89,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The cluster is overloaded.
-      description: "Nodes have shed writes for 30 minutes. Senders retry, but may never catch up."
+      description: "Nodes have shed writes for 30 minutes, now {{ $value | humanize }} requests a second. Senders retry, but may never catch up."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesshed
 
   - alert: QuorateDiskFilling
@@ -110,13 +110,16 @@ groups:
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodesilent
 
   - alert: QuorateNodeImpaired
-    # A node that stalls misses some scrapes.
-    expr: max_over_time(quorate_node_impaired{cause!="crash_loop"}[3m]) == 1
+    # A node that stalls misses some scrapes. The value is the delay that belongs to the cause.
+    expr: |
+      (max_over_time(quorate_node_impaired{cause="slow_disk"}[3m]) == 1) * ignoring (cause) group_left () max_over_time(quorate_node_sync_seconds[3m])
+      or
+      (max_over_time(quorate_node_impaired{cause="stalls"}[3m]) == 1) * ignoring (cause) group_left () max_over_time(quorate_node_stall_seconds[3m])
     for: 10m
     labels: {severity: warning}
     annotations:
       summary: A node is much slower than its peers.
-      description: "{{ $labels.instance }} is impaired: {{ $labels.cause }}."
+      description: "{{ $labels.instance }} is impaired: {{ $labels.cause }}, with typical delays of {{ $value | humanizeDuration }}."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodeimpaired
 
   - alert: QuorateNodeCrashLooping

@@ -140,7 +140,7 @@ tests:
     - exp_labels: {severity: warning, cluster: eu}
       exp_annotations:
         summary: The cluster is overloaded.
-        description: "Nodes have shed writes for 30 minutes. Senders retry, but may never catch up."
+        description: "Nodes have shed writes for 30 minutes, now 1.667 requests a second. Senders retry, but may never catch up."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesshed
 # In one cluster, every write waits 0.4 s for a disk. In the other, one in twenty does.
 - name: QuorateWritesSlow
@@ -229,6 +229,14 @@ tests:
   - {series: 'quorate_node_impaired{instance="a", cause="stalls"}', values: '1x4 stale _ 1x4'}
   - {series: 'quorate_node_impaired{instance="b", cause="slow_disk"}', values: '1x4 0x6'}
   - {series: 'quorate_node_impaired{instance="c", cause="crash_loop"}', values: '1x11'}
+  - {series: 'quorate_node_impaired{instance="d", cause="slow_disk"}', values: '1x11'}
+  - {series: 'quorate_node_impaired{instance="d", cause="stalls"}', values: '0x11'}
+  - {series: 'quorate_node_stall_seconds{instance="a"}', values: '0.25x11'}
+  - {series: 'quorate_node_stall_seconds{instance="d"}', values: '0.001x11'}
+  - {series: 'quorate_node_sync_seconds{instance="a"}', values: '0.002x11'}
+  - {series: 'quorate_node_sync_seconds{instance="b"}', values: '0.4x4 0.002x6'}
+  - {series: 'quorate_node_sync_seconds{instance="c"}', values: '0.002x11'}
+  - {series: 'quorate_node_sync_seconds{instance="d"}', values: '0.4x11'}
   alert_rule_test:
   - alertname: QuorateNodeImpaired
     eval_time: 11m
@@ -236,7 +244,12 @@ tests:
     - exp_labels: {instance: a, cause: stalls, severity: warning}
       exp_annotations:
         summary: A node is much slower than its peers.
-        description: "a is impaired: stalls."
+        description: "a is impaired: stalls, with typical delays of 250ms."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodeimpaired
+    - exp_labels: {instance: d, cause: slow_disk, severity: warning}
+      exp_annotations:
+        summary: A node is much slower than its peers.
+        description: "d is impaired: slow_disk, with typical delays of 400ms."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratenodeimpaired
 # Node a is down at most scrapes. b has crashed twice, and c was repaired and restarted.
 - name: QuorateNodeCrashLooping
