@@ -105,6 +105,6 @@ func loseFirstLeader(t *testing.T, f *fetcher) (c *cluster, first *node, lines [
 type delayedLog struct{ LogStore }
 
 func (s delayedLog) StoreLogs(logs []*raft.Log) error {
-	<-time.After(time.Millisecond)
+	pauseFor(time.Millisecond)
 	return s.LogStore.StoreLogs(logs)
 }
