@@ -41,7 +41,11 @@ func (c *Cluster) Founder(set *clusterstate.ReplicaSet) (quorate.NodeID, bool) {
 // are those of a repair. Whether the replica may join at all is left to the metadata.
 func (c *Cluster) CheckFit(id quorate.ReplicaSetID, to quorate.NodeID) error {
 	set, n := c.in.State.Sets[id], c.byID[to]
-	if set == nil || n == nil || c.in.State.CheckMovable(set) != nil || c.in.State.CheckJoins(set, to) != nil {
+	if set == nil || n == nil {
+		return nil
+	}
+	mayJoin := c.in.State.CheckMovable(set) == nil && c.in.State.CheckJoins(set, to) == nil
+	if !mayJoin {
 		return nil
 	}
 	d := c.budget().of(set)
