@@ -59,10 +59,12 @@ func New(cfg Config) (*Monitor, error) {
 
 // Level returns the fitness of a node.
 func (m *Monitor) Level(node quorate.NodeID) Level {
-	switch v := m.reportOf(node).verdict; {
+	switch v, draining := m.reportOf(node).verdict, m.cfg.Draining(node); {
 	case v.Cause != None:
 		return Impaired
-	case m.cfg.Draining(node):
+	case draining && v.Suspect:
+		return DrainingSuspect
+	case draining:
 		return Draining
 	case v.Suspect:
 		return Suspect

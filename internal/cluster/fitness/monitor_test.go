@@ -84,6 +84,14 @@ func TestMessagesOfOtherVersions(t *testing.T) {
 	require.Empty(t, m.peerFigures(time.Now()))
 }
 
+func TestADrainDoesNotHideASuspicion(t *testing.T) {
+	m, other := start(t, "n1"), quorate.NodeID{Name: "draining"}
+	require.True(t, m.Level(other).IsSound())
+	m.Learn(other, &nodeproto.Fitness{Suspect: true})
+	require.False(t, m.Level(other).IsSound())
+	require.Equal(t, Draining, m.Level(other).Settled())
+}
+
 func TestManyFastSyncsDoNotHideALongOne(t *testing.T) {
 	var s sampler
 	for range 400 {

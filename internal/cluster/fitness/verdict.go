@@ -57,17 +57,26 @@ const (
 	Suspect
 	// Draining nodes work well, but an operator wants them out of use.
 	Draining
+	// DrainingSuspect nodes are both.
+	DrainingSuspect
 	// Impaired nodes have a Cause.
 	Impaired
 )
 
 // Settled returns the level without a mere suspicion. Work leaves a node only for one whose settled level is lower.
 func (l Level) Settled() Level {
-	if l == Suspect {
+	switch l {
+	case Suspect:
 		return Fit
+	case DrainingSuspect:
+		return Draining
+	default:
+		return l
 	}
-	return l
 }
+
+// IsSound reports whether a node is neither impaired nor suspect, so that an election can rely on its vote.
+func (l Level) IsSound() bool { return l == Fit || l == Draining }
 
 // Levels returns the level of each node. With a nil function, all are fit.
 type Levels func(quorate.NodeID) Level

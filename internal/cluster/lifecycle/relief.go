@@ -42,7 +42,7 @@ func handicapOf(level fitness.Level, space metasvc.Space) handicap {
 		return handicapImpaired
 	case space > metasvc.SpaceAmple:
 		return handicapLowSpace
-	case level == fitness.Draining:
+	case level.Settled() == fitness.Draining:
 		return handicapDraining
 	}
 	return noHandicap
@@ -131,17 +131,18 @@ func (r *relief) better(g *raftset.Group, now time.Time) (to replicaID, ok bool)
 	return to, to != 0
 }
 
-// mustKeep reports whether this node is impaired, and its group has no majority without impaired nodes. Every
-// commit then waits for one of them, whoever leads. And a vote on a slow disk can take longer than an
-// election, so a transfer could leave the group without any leader.
+// mustKeep reports whether a group has no majority of sound nodes. Every commit then waits for one of the
+// others, whoever leads. And a vote on a slow disk can take longer than an election, so a transfer could
+// leave the group without any leader. Only a full node takes that risk, since it accepts no writes.
 func (r *relief) mustKeep(g *raftset.Group, now time.Time) bool {
-	if r.own() != handicapImpaired {
+	if r.own() == handicapFull {
 		return false
 	}
 	voters, sound := g.Configuration().Voters, 0
 	for _, v := range voters {
 		_, contact, known := g.Lag(v.Replica)
-		if known && now.Sub(contact) <= inContact && r.fitness.Of(v.Node) != fitness.Impaired {
+		answers := v.Replica == g.Replica() || known && now.Sub(contact) <= inContact
+		if answers && r.fitness.Of(v.Node).IsSound() {
 			sound++
 		}
 	}

@@ -71,6 +71,9 @@ func TestProtocol49LeadershipSettlesOnTheBestNode(t *testing.T) {
 		{"slow for a moment", [3]fitness.Level{suspect, fit, fit}, nil, 0},
 		{"impaired", [3]fitness.Level{impaired, draining, fit}, nil, 2},
 		{"draining", [3]fitness.Level{draining, fit, impaired}, nil, 1},
+		{"a second slow node is not found yet", [3]fitness.Level{impaired, suspect, fit}, nil, 0},
+		{"draining among slow nodes", [3]fitness.Level{draining, suspect, suspect}, nil, 0},
+		{"draining and slow", [3]fitness.Level{fitness.DrainingSuspect, fit, fit}, map[int]int64{2: low}, 1},
 		{"all impaired", [3]fitness.Level{impaired, impaired, impaired}, nil, 0},
 		{"low space is better than a slow disk", [3]fitness.Level{impaired, fit, fit}, map[int]int64{1: low, 2: full}, 1},
 		{"a slow disk is better than a full one", [3]fitness.Level{fit, fit, impaired}, map[int]int64{0: full, 1: full}, 2},
@@ -105,6 +108,17 @@ func TestAnImpairedLeaderStaysIfAnElectionWouldNeedItsVote(t *testing.T) {
 		c.nodes[2].close(t)
 		require.NoError(t, waiting.For(t.Context(), 2*inContact))
 		c.setLevels([3]fitness.Level{fitness.Impaired})
+		require.Zero(t, c.settledLeader(t))
+	})
+}
+
+func TestASetIsNotHandedBackIfTheElectionWouldNeedASlowVote(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newAilingCluster(t)
+		c.setLevels([3]fitness.Level{fitness.Fit, fitness.Suspect, fitness.Suspect})
+		require.NoError(t, c.one().manager.TransferLeadership(t.Context(), c.set().ID, c.set().Members[1].Replica))
+		require.Equal(t, 1, c.settledLeader(t))
+		c.setLevels([3]fitness.Level{fitness.Fit, fitness.Suspect, fitness.Fit})
 		require.Zero(t, c.settledLeader(t))
 	})
 }
