@@ -10,6 +10,9 @@ const (
 	// among disks of 1 ms is missed, but nodes on good hardware are never compared by their noise.
 	minSlow   = 20 * time.Millisecond
 	slowRatio = 4
+	// From slowForVotes, a disk is suspect whatever its peers take. A vote needs four syncs, and counts only
+	// within a second.
+	slowForVotes = 200 * time.Millisecond
 
 	// busyShare is the part of its processors from which a process counts as busy. Its own goroutines then
 	// delay its timers. A throttled node that still gets this much is missed.
@@ -93,7 +96,7 @@ func (d *detector) observe(now time.Time, s sample, peers []figures) figures {
 		d.syncs.add(delay{at: now, took: s.sync, excused: waitsPerSync * (s.late + s.queued)})
 	}
 	syncs, timers := d.syncs.summarize(now), d.timers.summarize(now)
-	d.suspect = false
+	d.suspect = syncs.latest >= slowForVotes
 	if len(peers) > 0 {
 		d.compare(now, syncs, timers, medianOf(peers))
 	}
@@ -102,7 +105,7 @@ func (d *detector) observe(now time.Time, s sample, peers []figures) figures {
 
 func (d *detector) compare(now time.Time, syncs, timers summary, peers figures) {
 	syncLimit, lateLimit := max(minSlow, slowRatio*peers.sync), max(minSlow, slowRatio*peers.late)
-	d.suspect = syncs.latest >= syncLimit || timers.latest >= lateLimit
+	d.suspect = d.suspect || syncs.latest >= syncLimit || timers.latest >= lateLimit
 	disk := Verdict{Cause: SlowDisk, Own: syncs.typical, Peers: peers.sync}
 	stalls := Verdict{Cause: Stalls, Own: timers.typical, Peers: peers.late}
 	// A cause stays down to half its limit, so that neither the verdict nor its cause flaps.

@@ -121,3 +121,14 @@ func TestACrashLoopLastsUntilTheProcessHasOutlivedIt(t *testing.T) {
 		})
 	}
 }
+
+func TestADiskThatIsTooSlowForAVoteIsSuspectAmongEqualOnes(t *testing.T) {
+	for sync, want := range map[time.Duration]Verdict{100 * ms: {}, 400 * ms: {Suspect: true}} {
+		d, now := new(detector), time.Unix(0, 0)
+		for range 60 {
+			now = now.Add(time.Second)
+			d.observe(now, sample{sync: sync}, []figures{{sync: sync}, {sync: 2 * ms}})
+		}
+		require.Equal(t, want, d.verdict(now), "syncs of %v", sync)
+	}
+}

@@ -9,6 +9,6 @@
 //
 //  1. Fitness only orders nodes. It forbids nothing, so an impaired node still serves if no other can.
 //  2. Only a node itself makes its verdict. So all nodes agree on it, without the metadata or a leader.
-//  3. A node is slow only in comparison with its peers, and only after more than 20 seconds.
+//  3. A node is impaired by slowness only in comparison with its peers, and only after more than 20 seconds.
 //  4. Load is no impairment: time that a node spends on its own work does not count against it.
 package fitness

@@ -62,7 +62,7 @@ func TestNobodyIsComparedWithAGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := start(t, "slow")
 		run(t, slow, start(t, "gateway"), 60)
-		require.Equal(t, Fit, slow.Level(slow.cfg.Self))
+		require.False(t, slow.IsImpaired(slow.cfg.Self))
 	})
 }
 
