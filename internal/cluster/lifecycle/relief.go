@@ -114,18 +114,20 @@ func (r *relief) handOn(ctx context.Context, g *raftset.Group) error {
 }
 
 // better returns the voter with the least handicap that can lead, if that is less than this node's.
+// Among equal ones, it avoids a suspect.
 func (r *relief) better(g *raftset.Group, now time.Time) (to replicaID, ok bool) {
 	if r.mustKeep(g, now) {
 		return 0, false
 	}
-	best := r.own()
+	best, suspect := r.own(), false
 	for _, v := range successors(g, now) {
 		space, known := r.spaceOf(v.Node, now)
 		if !known {
 			continue // it may be short of space, and would hand the set back
 		}
-		if h := handicapOf(r.fitness.Of(v.Node), space); h < best {
-			to, best = v.Replica, h
+		level := r.fitness.Of(v.Node)
+		if h := handicapOf(level, space); h < best || h == best && suspect && level.IsSound() {
+			to, best, suspect = v.Replica, h, !level.IsSound()
 		}
 	}
 	return to, to != 0

@@ -74,6 +74,8 @@ func TestProtocol49LeadershipSettlesOnTheBestNode(t *testing.T) {
 		{"a second slow node is not found yet", [3]fitness.Level{impaired, suspect, fit}, nil, 0},
 		{"draining among slow nodes", [3]fitness.Level{draining, suspect, suspect}, nil, 0},
 		{"draining and slow", [3]fitness.Level{fitness.DrainingSuspect, fit, fit}, map[int]int64{2: low}, 1},
+		{"draining, and the second is slow", [3]fitness.Level{draining, suspect, fit}, nil, 2},
+		{"draining, and the third is slow", [3]fitness.Level{draining, fit, suspect}, nil, 1},
 		{"all impaired", [3]fitness.Level{impaired, impaired, impaired}, nil, 0},
 		{"low space is better than a slow disk", [3]fitness.Level{impaired, fit, fit}, map[int]int64{1: low, 2: full}, 1},
 		{"a slow disk is better than a full one", [3]fitness.Level{fit, fit, impaired}, map[int]int64{0: full, 1: full}, 2},
