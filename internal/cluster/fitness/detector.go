@@ -93,7 +93,7 @@ func (d *detector) observe(now time.Time, s sample, peers []figures) figures {
 	}
 	d.timers.add(timer)
 	if s.sync > 0 {
-		d.syncs.add(delay{at: now, took: s.sync, excused: waitsPerSync * (s.late + s.queued)})
+		d.syncs.add(delay{at: now, took: s.sync, lasted: s.sync, excused: waitsPerSync * (s.late + s.queued)})
 	}
 	syncs, timers := d.syncs.summarize(now), d.timers.summarize(now)
 	d.suspect = syncs.latest >= slowForVotes

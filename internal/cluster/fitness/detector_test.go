@@ -38,6 +38,16 @@ func every(seconds int, s sample) behavior {
 	}
 }
 
+// endsEvery is a node whose syncs follow each other, and take some seconds each.
+func endsEvery(seconds int) behavior {
+	return func(second int) sample {
+		if second == 0 || second%seconds != 0 {
+			return sample{}
+		}
+		return sample{sync: time.Duration(seconds) * time.Second}
+	}
+}
+
 // changes runs nodes for half an hour, and returns at which seconds the first one's cause changes.
 func changes(nodes []behavior) (list []string) {
 	detectors, last := make([]detector, len(nodes)), None
@@ -71,6 +81,8 @@ func TestProtocol49OnlyANodeThatStaysMuchSlowerThanItsPeersIsImpaired(t *testing
 		{"slow from the start", among(always(slow)), []string{"30 slow_disk"}},
 		{"slow disk on a busy node", among(always(sample{sync: 400 * ms, late: 5 * ms, queued: 10 * ms, cpu: 0.7})), []string{"30 slow_disk"}},
 		{"every fifth sync slow", among(every(5, slow)), []string{"30 slow_disk"}},
+		{"each sync takes 15 s", among(endsEvery(15)), []string{"31 slow_disk"}},
+		{"one sync takes 20 s", among(during(100, 120, sample{}).except(120, 121, sample{sync: 20 * time.Second})), nil},
 		{"slow for 20 s", among(during(100, 120, sample{sync: 4 * time.Second})), nil},
 		{"slower, but below the floor", among(always(sample{sync: 19 * ms})), nil},
 		{"back just below the floor", among(always(sample{sync: 15 * ms}).except(0, 60, slow)), []string{"30 slow_disk"}},

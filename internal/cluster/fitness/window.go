@@ -18,6 +18,8 @@ type delay struct {
 	took time.Duration
 	// excused is how much delay has another explanation. It is an estimate, and may exceed took.
 	excused time.Duration
+	// lasted is for how long before at the measurement stands. It is 0 for a timer, since one pause is no cause.
+	lasted time.Duration
 }
 
 // window has the recent measurements of one kind, the oldest first.
@@ -45,6 +47,16 @@ func (w *window) summarize(now time.Time) summary {
 			took[i] += d.took
 			unexcused[i] += d.took - d.excused
 			counts[i]++
+		}
+	}
+	// A period without a measurement has that of the sync which lasted through it. Otherwise, the slowest
+	// disks would be missed.
+	for _, d := range *w {
+		age := now.Sub(d.at)
+		for i := age/period + 1; i < periods && i*period < age+d.lasted; i++ {
+			if counts[i] == 0 {
+				took[i], unexcused[i], counts[i] = d.took, d.took-d.excused, 1
+			}
 		}
 	}
 	means := make([]time.Duration, 0, periods)
