@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/placement"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
@@ -227,6 +228,21 @@ func TestANewLeaderMovesNothingBeforeItKnowsTheSizes(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, actions, "without heartbeats of %v", unheard)
 	}
+}
+
+func TestANewLeaderMovesNothingToItselfBeforeItsOwnHeartbeat(t *testing.T) {
+	w := newWard(t, "a", "b", "c", "a")
+	set := w.bucket(metatest.Hours(0, 24), "n2 n3 n4")[0]
+	w.sealAs(set, &wire.SealedFile{Bytes: gib})
+	w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n4", 1)})
+	w.silent["n1"] = true
+	actions, err := w.run(planDrain)
+	require.NoError(t, err)
+	require.Empty(t, actions)
+
+	w.silent["n1"], w.free["n1"] = false, gib/2
+	_, err = w.run(planDrain)
+	require.ErrorContains(t, err, "wait for a node with enough disk space")
 }
 
 func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {

@@ -33,11 +33,11 @@ func (v view) placement() *placement.Cluster {
 func (v view) reports() map[quorate.NodeID]placement.Report {
 	reports := make(map[quorate.NodeID]placement.Report, len(v.state.Nodes))
 	for id := range v.state.Nodes {
-		beat, _ := v.beatOf(id)
+		beat, heard := v.beatOf(id)
 		reports[id] = placement.Report{
 			Up: v.heardOf(id) && v.silence(id) <= clusterstate.MapLease && !v.removed(id), Absent: v.absent(id), Lost: v.gone(id),
 			Unreachable: v.reaches != nil && !v.reaches(id), Stale: v.stale(id), Impaired: v.impaired != nil && v.impaired(id),
-			Space: placement.Space(beat.Space), Free: beat.Free, Footprint: beat.Footprint,
+			Space: placement.Space(beat.Space), Free: beat.Free, Footprint: beat.Footprint, Unmeasured: id == v.self && !heard,
 		}
 	}
 	return reports

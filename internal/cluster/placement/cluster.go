@@ -30,6 +30,8 @@ const (
 type Report struct {
 	// Up means that the node has sent a heartbeat in the last seconds.
 	Up bool
+	// Unmeasured means that it counts as up before its first heartbeat, because it is the metadata leader.
+	Unmeasured bool
 	// Unreachable means that the metadata leader cannot call it.
 	Unreachable bool
 	// Stale means that the map in its last heartbeat is too old for a lease.

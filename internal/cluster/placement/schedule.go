@@ -180,7 +180,7 @@ func (s *scheduler) busy(m Move, n *node) bool {
 	if m.paced() && n.resting {
 		return true
 	}
-	return !n.Up || reached(m, s.joining[n.index], s.limits.MovesPerNode)
+	return !n.Up || n.Unmeasured || reached(m, s.joining[n.index], s.limits.MovesPerNode)
 }
 
 // beginAsPlanned begins a move whose nodes are given.
