@@ -146,6 +146,15 @@ func TestAFullNodeIsReplacedByAnEqualOne(t *testing.T) {
 	require.True(t, s.isEmpty("n3"))
 }
 
+func TestAFullNodeIsReplacedByOneWithSlightlyLessMemory(t *testing.T) {
+	s := filled(t, "abc", 6, 0.95)
+	s.down["n3"] = true
+	s.memory["n4"] = simMemory - 1<<20 // machines of one type differ by so much
+	s.add("c")
+	s.runWithin(1, time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n3"))
+}
+
 func TestAnOverfullLostNodeIsNoReasonToOverfillItsSuccessor(t *testing.T) {
 	s := filled(t, "abc", 6, 0.525)
 	s.memory["n3"], s.memory["n4"] = simMemory/2, simMemory/2

@@ -17,11 +17,20 @@ const (
 	// maxFillForMissing applies if a set has too few members. A broken replica is rebuilt by removing it
 	// and adding it again, and must not stay away because its node was nearly full all along.
 	maxFillForMissing = 1.0
-	// maxFillAmongFull applies if all sets of the node have another live member that is at least as full. The
+	// maxFillAmongFull applies if all sets of the node have another live member that is about as full. The
 	// fullest member limits a set, so the move harms none. Without this, a node that was at its limit
 	// could not be replaced by an equal one.
 	maxFillAmongFull = 1.1
 )
+
+// fillTolerance is how much two fills may differ and count as equal. Machines of one type differ a
+// little in their memory, and so do their route caches.
+const fillTolerance = 0.02
+
+// aboutAsFull reports whether a fill is as high as another, or nearly so and on the same side of the limit.
+func aboutAsFull(fill, other float64) bool {
+	return fill >= other-fillTolerance && (fill >= 1 || other < 1)
+}
 
 // Shortage says what a node lacks for a replica. It is a set of bits, and 0 if the replica fits.
 type Shortage uint8
@@ -162,7 +171,7 @@ func (b *budget) hasMemory(n *node, open []demand, during quorate.TimeRange, rea
 	asFull := func(m clusterstate.Member) bool {
 		other := b.cluster.nodeOf(m)
 		theirs, _ := peak(other, b.accounts[other.index].open, during)
-		return other != n && !other.Absent && theirs >= fill
+		return other != n && !other.Absent && aboutAsFull(theirs, fill)
 	}
 	harmed := func(d demand) bool {
 		return d.during.Overlaps(during.Start, during.End-1) && !slices.ContainsFunc(d.members, asFull)
