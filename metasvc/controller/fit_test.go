@@ -155,6 +155,17 @@ func TestAFullNodeIsReplacedByOneWithSlightlyLessMemory(t *testing.T) {
 	require.True(t, s.isEmpty("n3"))
 }
 
+func TestNewDaysLeaveOutALostNodeIfTheOthersCanHoldThem(t *testing.T) {
+	s := filled(t, "abc", 6, 0.95)
+	s.down["n3"] = true
+	s.add("c")
+	s.runWithin(1, time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n3"))
+	s.runWithin(1, 2*metatest.Day, time.Hour)
+	require.Empty(t, s.blockers())
+	require.True(t, s.isEmpty("n3"))
+}
+
 func TestAnOverfullLostNodeIsNoReasonToOverfillItsSuccessor(t *testing.T) {
 	s := filled(t, "abc", 6, 0.525)
 	s.memory["n3"], s.memory["n4"] = simMemory/2, simMemory/2

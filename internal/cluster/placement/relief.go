@@ -3,6 +3,8 @@ package placement
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate"
 )
 
 // relief takes replicas of new sets off the nodes that have too little memory for them. Otherwise, the
@@ -10,6 +12,7 @@ import (
 //
 // Memory comes before zones here, because a full node makes senders drop samples. If no node that is up
 // has the memory, an absent one keeps a minority of a set, whose repair then waits like that of today's sets.
+// That is not done for a node that takes series, and is as full today.
 type relief struct {
 	budget *budget
 	// shard is the demand of each new set, and placed the number of them on each node.
@@ -48,7 +51,7 @@ func (r relief) target(members []*node, position int) *node {
 	}
 	staying := filter(members, func(n *node) bool { return n != from })
 	working := count(staying, (*node).hasRoom)
-	mayBeAbsent := position > 0 && working > len(members)/2
+	mayBeAbsent := position > 0 && working > len(members)/2 && (before >= 1 || !aboutAsFull(r.fillToday(from), before))
 	targets := filter(r.holders, func(n *node) bool {
 		switch {
 		case slices.Contains(members, n):
@@ -82,5 +85,13 @@ func (r relief) gains(to *node, before float64) bool {
 func (r relief) fill(n *node, more int) float64 {
 	open := slices.Concat(r.budget.accounts[n.index].open, slices.Repeat([]demand{r.shard}, r.placed[n]+more))
 	fill, _ := peak(n, open, r.shard.during)
+	return fill
+}
+
+// fillToday returns the part of its memory that a node needs with the replicas that it has now.
+func (r relief) fillToday(n *node) float64 {
+	c := r.budget.cluster
+	now := c.in.Now.UnixMilli()
+	fill, _ := peak(n, c.budget().accounts[n.index].open, quorate.TimeRange{Start: now, End: now + 1})
 	return fill
 }
