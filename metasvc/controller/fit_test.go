@@ -177,6 +177,12 @@ func TestAnOverfullLostNodeIsNoReasonToOverfillItsSuccessor(t *testing.T) {
 	require.Equal(t, []string{noMemory}, s.blockers())
 }
 
+func TestNewDaysDoNotOverfillNodesThatReportNoSizes(t *testing.T) {
+	s := filled(t, "abcabc", 6, 0.92)
+	s.sizeless["n5"], s.sizeless["n6"] = true, true
+	s.runWithin(0.93, 2*metatest.Day, time.Hour)
+}
+
 func TestAMissingReplicaReturnsToANearlyFullNode(t *testing.T) {
 	s := filled(t, "abc", 6, 0.475)
 	s.memory["n3"] = simMemory / 2

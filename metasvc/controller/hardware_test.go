@@ -26,6 +26,8 @@ const (
 type hardware struct {
 	// memory and disk are the sizes of the nodes that do not have simMemory and simDisk.
 	memory, disk map[string]int64
+	// sizeless are the nodes that report no footprint, like those of 0.5.0.
+	sizeless map[string]bool
 	// steadyUse, if set, is the used disk space that the nodes report, as if retention freed what they store.
 	steadyUse map[string]int64
 	// index is the size of the indexes of a bucket that has begun, before replication.
@@ -44,7 +46,9 @@ type simCopy struct {
 func (c *simCopy) complete() bool { return c.verified >= c.size }
 
 func newHardware() hardware {
-	return hardware{memory: make(map[string]int64), disk: make(map[string]int64), copies: make(map[clusterstate.IntentID]*simCopy)}
+	return hardware{
+		memory: make(map[string]int64), disk: make(map[string]int64), sizeless: make(map[string]bool), copies: make(map[clusterstate.IntentID]*simCopy),
+	}
 }
 
 func (h hardware) memoryOf(node string) int64 { return cmp.Or(h.memory[node], simMemory) }
@@ -78,6 +82,7 @@ func (s *simulation) measure() (used map[string]int64, footprints map[string]foo
 			used[c.to] += c.received
 		}
 	})
+	maps.DeleteFunc(footprints, func(node string, _ footprint.Node) bool { return s.sizeless[node] })
 	return used, footprints
 }
 

@@ -56,12 +56,12 @@ func (r relief) target(members []*node, position int) *node {
 		switch {
 		case slices.Contains(members, n):
 			return false
-		case !n.Absent:
-			return n.hasRoom() && r.gains(n, before)
-		case n.Footprint.SeriesShare == 0: // this leader has never heard of its memory
-			return mayBeAbsent && r.placed[n]+1 < r.placed[from]
+		case n.Absent && !mayBeAbsent, !n.Absent && !n.hasRoom():
+			return false
+		case n.Footprint.SeriesShare == 0: // it runs an earlier version, or this leader has never heard of it
+			return r.placed[n]+1 < r.placed[from]
 		}
-		return mayBeAbsent && r.gains(n, before)
+		return r.gains(n, before)
 	})
 	if len(targets) == 0 {
 		return nil
