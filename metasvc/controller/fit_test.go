@@ -131,6 +131,18 @@ func TestARepairThatFitsNowhereIsForeseenAndWaits(t *testing.T) {
 	require.True(t, s.isEmpty("n4"))
 }
 
+func TestTheForecastOfALossDoesNotRelyOnTheLostNode(t *testing.T) {
+	s := filled(t, "abc", 1, 0.475)
+	s.memory["n3"], s.memory["n4"] = simMemory/2, simMemory/2
+	s.add("c")
+	s.run(time.Hour, time.Minute)
+	foreseen := s.placement().Irreplaceable()
+	s.down["n3"] = true
+	s.run(time.Hour, time.Minute)
+	require.Equal(t, []string{noMemory}, s.blockers())
+	require.Contains(t, foreseen, metatest.Node("n3", 1))
+}
+
 func TestASetWithoutQuorumGetsAFounderEvenIfItFitsNowhere(t *testing.T) {
 	s := filled(t, "aaaa", 4, 0.78)
 	_, found := s.placement().Founder(s.setsAt(s.now.AddDate(0, 0, 1))[0])

@@ -56,6 +56,8 @@ type budget struct {
 
 	// accounts are by the index of their node.
 	accounts []account
+	// lost is the node whose loss is rehearsed, or nil.
+	lost *node
 }
 
 type account struct {
@@ -171,7 +173,7 @@ func (b *budget) hasMemory(n *node, open []demand, during quorate.TimeRange, rea
 	asFull := func(m clusterstate.Member) bool {
 		other := b.cluster.nodeOf(m)
 		theirs, _ := peak(other, b.accounts[other.index].open, during)
-		return other != n && !other.Absent && aboutAsFull(theirs, fill)
+		return other != n && other != b.lost && !other.Absent && aboutAsFull(theirs, fill)
 	}
 	harmed := func(d demand) bool {
 		return d.during.Overlaps(during.Start, during.End-1) && !slices.ContainsFunc(d.members, asFull)

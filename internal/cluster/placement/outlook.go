@@ -31,7 +31,7 @@ func (c *Cluster) Irreplaceable() map[quorate.NodeID]Shortage {
 		if len(repairs) == 0 {
 			continue
 		}
-		if s := c.budget().clone().rehearse(repairs); s != 0 {
+		if s := c.budget().clone().rehearse(c.nodes[i], repairs); s != 0 {
 			short[c.nodes[i].ID] = s
 		}
 	}
@@ -51,8 +51,9 @@ func survivesOneLoss(set *clusterstate.ReplicaSet) bool {
 	return len(set.Members) >= 3
 }
 
-// rehearse deals new replicas to the nodes in turn, and returns what they lack for the first that fits nowhere.
-func (b *budget) rehearse(repairs []repair) Shortage {
+// rehearse deals the replicas of a lost node to the others in turn, and returns what they lack for the first that fits nowhere.
+func (b *budget) rehearse(lost *node, repairs []repair) Shortage {
+	b.lost = lost
 	for turn, r := range repairs {
 		if s := b.addToAny(b.of(r.set), r.holders, turn); s != 0 {
 			return s
