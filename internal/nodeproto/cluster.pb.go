@@ -1386,8 +1386,10 @@ type SetBeat struct {
 	// The replica reads a file from an archive.
 	Remote bool `protobuf:"varint,10,opt,name=remote,proto3" json:"remote,omitempty"`
 	// The digest of the purge for whose series the sealed replica was searched, and whether it has some.
-	Searched      uint64 `protobuf:"varint,11,opt,name=searched,proto3" json:"searched,omitempty"`
-	Found         bool   `protobuf:"varint,12,opt,name=found,proto3" json:"found,omitempty"`
+	Searched uint64 `protobuf:"varint,11,opt,name=searched,proto3" json:"searched,omitempty"`
+	Found    bool   `protobuf:"varint,12,opt,name=found,proto3" json:"found,omitempty"`
+	// The replica is open and counts in its set, and no damage is known.
+	Intact        bool `protobuf:"varint,13,opt,name=intact,proto3" json:"intact,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1502,6 +1504,13 @@ func (x *SetBeat) GetSearched() uint64 {
 func (x *SetBeat) GetFound() bool {
 	if x != nil {
 		return x.Found
+	}
+	return false
+}
+
+func (x *SetBeat) GetIntact() bool {
+	if x != nil {
+		return x.Intact
 	}
 	return false
 }
@@ -1684,7 +1693,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x05pairs\x18\x01 \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\rR\x05nodes\x12<\n" +
 	"\rother_demands\x18\x03 \x03(\v2\x17.quorate.node.v1.DemandR\fotherDemands\x12'\n" +
-	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xbe\x02\n" +
+	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xd6\x02\n" +
 	"\aSetBeat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\x04R\areplica\x12\x14\n" +
@@ -1698,7 +1707,8 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\x06remote\x18\n" +
 	" \x01(\bR\x06remote\x12\x1a\n" +
 	"\bsearched\x18\v \x01(\x04R\bsearched\x12\x14\n" +
-	"\x05found\x18\f \x01(\bR\x05found*4\n" +
+	"\x05found\x18\f \x01(\bR\x05found\x12\x16\n" +
+	"\x06intact\x18\r \x01(\bR\x06intact*4\n" +
 	"\x05Space\x12\t\n" +
 	"\x05AMPLE\x10\x00\x12\a\n" +
 	"\x03LOW\x10\x01\x12\b\n" +

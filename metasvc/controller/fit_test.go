@@ -354,8 +354,50 @@ func TestADrainOfADeadNodeDropsSurplusReplicasWithTheirOverlays(t *testing.T) {
 	w.seal(base)
 	overlay := w.overlay(base)
 	w.silent["n3"] = true
+	w.tellIntact(base, "n1", "n2", "n4")
+	w.tellIntact(overlay, "n1", "n2", "n4")
 	w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n3", 1)})
 	w.settle(planRepair, planDrain)
 	require.Equal(t, "n1 n2 n4", w.on(base))
 	require.Equal(t, "n1 n2 n4", w.on(overlay))
+}
+
+func (w *ward) tellIntact(set quorate.ReplicaSetID, nodes ...string) {
+	for _, node := range nodes {
+		member, _ := w.state().Sets[set].MemberOn(metatest.Node(node, 1))
+		w.sick[node] = append(w.sick[node], SetBeat{Set: set, Replica: member.Replica, Intact: true})
+	}
+}
+
+// A node that is fetching a damaged or missing file again does not report its replica as broken.
+func TestProtocol16ADrainKeepsTheLastIntactCopy(t *testing.T) {
+	for _, damaged := range []string{"base", "overlay"} {
+		t.Run(damaged, func(t *testing.T) {
+			w := newWard(t, "a", "b", "c")
+			base := w.bucket(metatest.Hours(0, 24), "n1 n2 n3")[0]
+			w.seal(base)
+			sets := map[string]quorate.ReplicaSetID{"base": base, "overlay": w.overlay(base)}
+			policy := w.state().Policies[1].PolicySpec
+			policy.Replicas = 1
+			w.Must(t, clusterstate.AlterPolicy{ID: 1, Policy: policy, Term: 1, Now: w.now.UnixMilli()})
+			for name, set := range sets {
+				w.tellIntact(set, "n2", "n3")
+				if name != damaged {
+					w.tellIntact(set, "n1")
+				}
+			}
+			w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n2", 1)})
+			w.Must(t, clusterstate.DrainNode{Node: metatest.Node("n3", 1)})
+			for range 4 {
+				_, _ = w.run(planDrain) // it ends up waiting for a node
+				_, _ = w.run(planRepair)
+				w.carryOut()
+			}
+			require.Equal(t, "n1 n3", w.on(sets[damaged]))
+
+			w.tellIntact(sets[damaged], "n1")
+			w.settle(planRepair, planDrain)
+			require.Equal(t, "n1", w.on(sets[damaged]))
+		})
+	}
 }

@@ -105,6 +105,9 @@ type SetBeat struct {
 	// Whole is true if the sealed replica's file was compared with its hash since the node
 	// started, and no damage is known.
 	Whole bool
+	// Intact is true if the replica is open and counts in its set, and no damage is known. Earlier
+	// versions never say so.
+	Intact bool
 	// Remote is true if the replica reads a file from an archive.
 	Remote bool
 	// Searched is the digest of the purge for whose series the sealed replica was searched, or 0. Found

@@ -30,7 +30,7 @@ func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat {
 	for i := range h.Sets {
 		s, b := &h.Sets[i], &beats[i]
 		b.Set, b.Replica, b.Leads = uint64(s.Set), uint64(s.Replica), s.Leads
-		b.AppliedIndex, b.LastWriteIndex = s.Applied, s.LastWrite
+		b.AppliedIndex, b.LastWriteIndex, b.Intact = s.Applied, s.LastWrite, s.Intact
 		b.Whole, b.Remote, b.Broken, b.Why = s.Whole, s.Remote, s.Broken, nodeproto.Text(s.Why, len(s.Why))
 		b.Without, b.Searched, b.Found = tenantNumbers(s.Without), s.Searched, s.Found
 		m.Sets[i] = b
@@ -60,7 +60,7 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 	h.Sets = slices.Grow(h.Sets, len(m.GetSets())) // a node has thousands
 	for _, s := range m.GetSets() {
 		h.Sets = append(h.Sets, SetBeat{
-			Without: readTenants(s.GetWithout()), Searched: s.GetSearched(), Found: s.GetFound(),
+			Without: readTenants(s.GetWithout()), Searched: s.GetSearched(), Found: s.GetFound(), Intact: s.GetIntact(),
 			Set: quorate.ReplicaSetID(s.GetSet()), Replica: quorate.ReplicaID(s.GetReplica()), Leads: s.GetLeads(),
 			Applied: s.GetAppliedIndex(), LastWrite: s.GetLastWriteIndex(), Broken: s.GetBroken(), Why: s.GetWhy(), Whole: s.GetWhole(), Remote: s.GetRemote(),
 		})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/health"
@@ -24,6 +25,7 @@ func (v view) placement() *placement.Cluster {
 	if *v.cluster == nil {
 		*v.cluster = placement.New(placement.Input{
 			State: v.state, Now: v.now, Reports: v.reports(), History: v.history, Health: v.health, Broken: v.sick, ReplaceAfter: v.replaceAfter,
+			Intact: sync.OnceValue(v.intactReplicas),
 		})
 	}
 	return *v.cluster
@@ -41,6 +43,18 @@ func (v view) reports() map[quorate.NodeID]placement.Report {
 		}
 	}
 	return reports
+}
+
+// intactReplicas returns the replicas that their nodes have open, without known damage.
+func (v view) intactReplicas() map[quorate.ReplicaID]bool {
+	intact := make(map[quorate.ReplicaID]bool)
+	for node := range v.beatAt {
+		beat, _ := v.beatOf(node)
+		for _, s := range beat.Sets {
+			intact[s.Replica] = s.Intact
+		}
+	}
+	return intact
 }
 
 // condition returns what the heartbeats say about a member.

@@ -166,12 +166,29 @@ func (s *simulation) beat() {
 	if s.steadyUse != nil {
 		used = s.steadyUse
 	}
+	sets := s.surplusBeats()
 	for _, n := range s.nodes {
 		if name := n.ID.Name; !s.down[name] {
 			s.beats.Record(Heartbeat{Node: n.ID, Clock: s.now, MapVersion: cmp.Or(s.frozen[name], s.Machine.AppliedIndex()),
-				Formats: s.formats, Free: uint64(max(s.diskOf(name)-used[name], 1)), Space: s.space[name], Footprint: footprints[name]})
+				Formats: s.formats, Free: uint64(max(s.diskOf(name)-used[name], 1)), Space: s.space[name], Footprint: footprints[name], Sets: sets[name]})
 		}
 	}
+}
+
+// surplusBeats has the reports of each node about the sets with extra members. Nothing needs the others.
+func (s *simulation) surplusBeats() map[string][]SetBeat {
+	beats := make(map[string][]SetBeat)
+	s.Machine.Read(func(state *clusterstate.State) {
+		for _, set := range state.Sets {
+			if len(set.Members) <= state.Policies[state.Buckets[set.Bucket].Policy].Replicas {
+				continue
+			}
+			for _, m := range set.Members {
+				beats[m.Node.Name] = append(beats[m.Node.Name], SetBeat{Set: set.ID, Replica: m.Replica, Intact: true})
+			}
+		}
+	})
+	return beats
 }
 
 // progress shows all sets as quiet, so that they are sealed when they are due.

@@ -25,7 +25,8 @@ func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 		beat := metasvc.SetBeat{Set: r.set, Replica: r.id, Remote: r.remote}
 		switch {
 		case r.group != nil:
-			beat.Applied = r.group.Status().AppliedIndex
+			status := r.group.Status()
+			beat.Applied, beat.Intact = status.AppliedIndex, status.Broken == nil && status.Held == "" && !r.damage.known()
 			_, beat.Leads = r.group.Leadership()
 			if r.isReplayedLocked() {
 				beat.LastWrite = r.shard.LastWriteIndex()
@@ -35,7 +36,7 @@ func (m *Manager) Beats(removed []quorate.TenantID) []metasvc.SetBeat {
 		case r.sealed != nil:
 			beat.Without, beat.Whole = r.sealed.Without(removed), !r.checked.IsZero() && !r.damage.known()
 			if !r.damage.known() {
-				beat.Searched, beat.Found = r.search.digest, r.search.found
+				beat.Intact, beat.Searched, beat.Found = true, r.search.digest, r.search.found
 			}
 		}
 		beats = append(beats, beat)

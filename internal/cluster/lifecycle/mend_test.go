@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -166,6 +167,37 @@ func TestTheOnlyReplicaStaysWhereItIsDamaged(t *testing.T) {
 			t.Error("the only replica is told as broken")
 		}
 	})
+}
+
+func TestAHeartbeatCallsNoDamagedReplicaIntact(t *testing.T) {
+	for name, sealed := range map[string]bool{"open": false, "sealed": true} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				r := newRig(t)
+				set := r.set()
+				replica := set.Members[0].Replica
+				intact := func() bool {
+					return slices.ContainsFunc(r.manager.Beats(nil), func(b metasvc.SetBeat) bool { return b.Set == set.ID && b.Intact })
+				}
+				r.write(t, early)
+				if sealed {
+					r.seal(t, set)
+					r.awaitSettled(t, set.ID)
+				}
+				testwait.For(t, "an intact replica", intact)
+				if sealed {
+					harmFile(t, filepath.Join(setDir(r.dir, set.ID, replica), tsdbshard.SealedFileName(r.client.Map().Set(set.ID).Sealed.File)))
+				} else {
+					r.harmDelta(t, set.ID, replica)
+					r.awaitOpen(t)
+				}
+				r.manager.scrubPass(t.Context(), newThrottle(1<<30))
+				if intact() {
+					t.Error("a damaged replica is told as intact")
+				}
+			})
+		})
+	}
 }
 
 func TestASealedFileThatVanishesIsFetchedAgain(t *testing.T) {

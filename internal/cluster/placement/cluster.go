@@ -69,6 +69,9 @@ type Input struct {
 	Health func(*clusterstate.ReplicaSet) health.Set
 	// Broken says what is wrong with the replicas that their nodes have given up.
 	Broken map[clusterstate.Member]string
+	// Intact returns the replicas that their nodes have open, without known damage. Health takes a replica
+	// for healthy until its node gives it up, even if its file is missing or damaged.
+	Intact func() map[quorate.ReplicaID]bool
 }
 
 // Cluster answers questions about one Input, and remembers what it has computed for them. It is not

@@ -115,7 +115,7 @@ func (s *survey) eviction(set, overlay *clusterstate.ReplicaSet, member clusters
 		}
 	}
 	switch {
-	case on.State == clusterstate.NodeDraining && s.isSurplus(set, member):
+	case on.State == clusterstate.NodeDraining && s.isSurplus(set, overlay, member):
 		m := newMove(set, member, Drain, "its node is draining, and the set has enough other replicas")
 		m.surplus = true
 		return m, true
@@ -129,8 +129,9 @@ func (s *survey) eviction(set, overlay *clusterstate.ReplicaSet, member clusters
 	return Move{}, false
 }
 
-// isSurplus reports whether a set has as many good replicas as its policy wants without a member.
-func (s *survey) isSurplus(set *clusterstate.ReplicaSet, member clusterstate.Member) bool {
+// isSurplus reports whether a set has as many good replicas as its policy wants without a member. The
+// overlay will follow, so it must be intact on the same nodes.
+func (s *survey) isSurplus(set, overlay *clusterstate.ReplicaSet, member clusterstate.Member) bool {
 	if len(set.Members) <= s.policy.Replicas {
 		return false
 	}
@@ -139,11 +140,16 @@ func (s *survey) isSurplus(set *clusterstate.ReplicaSet, member clusterstate.Mem
 		if r.Member == member || r.Condition != health.Healthy || r.Unverified {
 			continue
 		}
-		if n := s.nodeOf(r.Member); n.answers() && n.Space < Full {
+		if n := s.nodeOf(r.Member); n.answers() && n.Space < Full && s.intactOn(n, set) && (overlay == nil || s.intactOn(n, overlay)) {
 			good++
 		}
 	}
 	return good >= s.policy.Replicas && state.CanRemove(member.Replica)
+}
+
+func (c *Cluster) intactOn(n *node, set *clusterstate.ReplicaSet) bool {
+	m, there := set.MemberOn(n.ID)
+	return there && c.in.Intact()[m.Replica]
 }
 
 // WhyLost returns why a member must be replaced, or "" if it need not be.
