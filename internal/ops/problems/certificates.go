@@ -3,6 +3,8 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +34,14 @@ type CertificateFile struct {
 	Path string `json:"path"`
 	// CA means that the certificate is an authority's, not the node's own.
 	CA bool `json:"ca,omitempty"`
+}
+
+// certificates adds what a node says about those of its listeners.
+func (f *finder) certificates(n *metasvc.Node, r Report) {
+	for _, listener := range slices.Sorted(maps.Keys(r.Certificates)) {
+		f.certificate(n, listener, r.Certificates[listener], r.CertificateFiles[listener])
+		f.certificateFault(n, listener, r.Certificates[listener], r.CertificateFaults[listener])
+	}
 }
 
 func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time, file CertificateFile) {

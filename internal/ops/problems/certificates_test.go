@@ -48,3 +48,21 @@ func TestFaultsOfCertificatesAreNamedOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestACertificateThatCutsANodeOffIsNamedBeforeARecovery(t *testing.T) {
+	for id, left := range map[string]time.Duration{"certificate-in-use": 1000 * time.Hour, "certificate": -time.Hour} {
+		t.Run(id, func(t *testing.T) {
+			n1, p := metatest.Node("n1", 1), picture(t)
+			p.Self, p.Leader, p.Beats = n1, quorate.NodeID{}, nil
+			p.Reports = map[quorate.NodeID]Report{n1: {
+				Certificates:      map[string]time.Time{PeerListener: p.Now.Add(left)},
+				CertificateFaults: map[string]CertificateFault{PeerListener: {InUse: "rejected"}},
+			}}
+			list, _ := Find(p)
+			found := byID(list)
+			if found[id+"/peer/"+n1.String()].Level != Broken || !strings.HasPrefix(found[WithoutMetadata].Todo, "Correct the certificates of n1 ") {
+				t.Errorf("found %+v", list)
+			}
+		})
+	}
+}

@@ -108,11 +108,17 @@ func (f *finder) withoutMetadata() {
 		since = f.Now
 	}
 	newest := f.Self
+	var cutOff []string // by their certificates
 	for _, n := range f.Map.Nodes() {
-		if r, told := f.Reports[n.ID]; !told && n.State != metasvc.NodeRemoved {
+		r, told := f.Reports[n.ID]
+		if !told && n.State != metasvc.NodeRemoved {
 			f.addSilent(n, since)
 		} else if r.MapVersion > f.Reports[newest].MapVersion {
 			newest = n.ID
+		}
+		f.certificates(n, r)
+		if r.CertificateFaults[PeerListener].InUse != "" {
+			cutOff = append(cutOff, n.ID.Name)
 		}
 	}
 	f.sets()
@@ -123,6 +129,9 @@ func (f *finder) withoutMetadata() {
 	first := "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. "
 	if len(f.Unheard()) == 0 {
 		first = "All nodes answer, so do not run the command yet: overload or slow disks can delay an election. Wait a minute, and read the nodes' logs. "
+	}
+	if len(cutOff) > 0 && len(f.Map.Nodes()) > 1 {
+		first = "Correct the certificates of " + and(cutOff) + " first: new connections with other nodes fail. " + first
 	}
 	f.add(Problem{
 		ID: WithoutMetadata, Level: Broken, What: "The metadata have no leader that answers", Since: since, Nodes: members,

@@ -2,8 +2,6 @@ package problems
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -113,10 +111,7 @@ func (f *finder) reports() {
 		if r.Starting != "" {
 			f.add(Starting(n.ID, r.Starting))
 		}
-		for _, listener := range slices.Sorted(maps.Keys(r.Certificates)) {
-			f.certificate(n, listener, r.Certificates[listener], r.CertificateFiles[listener])
-			f.certificateFault(n, listener, r.Certificates[listener], r.CertificateFaults[listener])
-		}
+		f.certificates(n, r)
 		for _, file := range r.Refused {
 			f.add(Problem{
 				ID: "refused/" + file.Name + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name}, Since: file.Since,
