@@ -85,6 +85,8 @@ func (t *webTLS) handshakeConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &inUse.Pair, nil }
+	// This function checks client_allowed_sans, and crypto/tls does not call it for a resumed session.
+	c.SessionTicketsDisabled = c.VerifyPeerCertificate != nil
 	return c, nil
 }
 

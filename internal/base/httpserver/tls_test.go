@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ type site struct {
 	*Server
 	dir string
 	ca  *testcerts.Pair
+	// sessions lets connect resume sessions, unless it is nil.
+	sessions tls.ClientSessionCache
 }
 
 func serveSite(t *testing.T, content string, pair, ca *testcerts.Pair) *site {
@@ -49,7 +52,7 @@ func (s *site) status() tlsfiles.Status {
 // connect sends a request on a new connection, with the client's certificate unless that is nil.
 func (s *site) connect(t *testing.T, client *testcerts.Pair) (*tls.ConnectionState, error) {
 	t.Helper()
-	c := &tls.Config{ServerName: siteName, RootCAs: tlsfiles.Pool([]*x509.Certificate{s.ca.Certificate})}
+	c := &tls.Config{ServerName: siteName, RootCAs: tlsfiles.Pool([]*x509.Certificate{s.ca.Certificate}), ClientSessionCache: s.sessions}
 	if client != nil {
 		pair, err := tls.X509KeyPair(client.CertPEM, client.KeyPEM)
 		require.NoError(t, err)
@@ -149,4 +152,24 @@ func TestInlineCertificatesAndOptionsOfTheWebConfiguration(t *testing.T) {
 	require.Equal(t, "http/1.1", state.NegotiatedProtocol)
 	require.EqualValues(t, tls.VersionTLS12, state.Version)
 	require.Equal(t, tlsfiles.Status{Expiry: tlsfiles.Expiry{At: clients.Certificate.NotAfter, Path: s.path("web.yml"), CA: true}}, s.status())
+}
+
+func TestAClientThatIsShutOutCannotResumeItsSession(t *testing.T) {
+	const onlyApp = mutualTLS + "  client_allowed_sans: [app]\n"
+	for name, c := range map[string]struct{ before, file, after string }{
+		"its CA is withdrawn":   {mutualTLS, "ca.pem", string(testcerts.NewCA(t).CertPEM)},
+		"its name is withdrawn": {onlyApp, "web.yml", strings.Replace(onlyApp, "[app]", "[other]", 1)},
+		"names are introduced":  {mutualTLS, "web.yml", strings.Replace(onlyApp, "[app]", "[other]", 1)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ca := testcerts.NewCA(t)
+			s, client := serveSite(t, c.before, ca.Issue(t, siteName), ca), ca.Issue(t, "app")
+			s.sessions = tls.NewLRUClientSessionCache(1)
+			_, err := s.connect(t, client)
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(s.path(c.file), []byte(c.after), 0o600))
+			_, err = s.connect(t, client)
+			require.Error(t, err)
+		})
+	}
 }
