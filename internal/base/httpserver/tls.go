@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 
@@ -62,9 +64,14 @@ func (t *webTLS) reload(settings *web.TLSConfig) {
 func tryPair(b *tlsfiles.Bundle) error { return b.CheckLeaf(x509.ExtKeyUsageServerAuth) }
 
 // statusOfClientCAs reports any fault of their file as one in use, since each handshake reads it.
+// A file that cannot be read also fails a restart.
 func (t *webTLS) statusOfClientCAs() tlsfiles.Status {
-	status := t.clientCAs.Status()
-	return tlsfiles.Status{Expiry: status.Expiry, InUse: cmp.Or(status.Rejected, t.clientCAs.InUse().CheckCAs())}
+	watched := t.clientCAs.Status()
+	status := tlsfiles.Status{Expiry: watched.Expiry, InUse: cmp.Or(watched.Rejected, t.clientCAs.InUse().CheckCAs())}
+	if _, unreadable := errors.AsType[*fs.PathError](watched.Rejected); unreadable {
+		status.Rejected = watched.Rejected
+	}
+	return status
 }
 
 // handshakeConfig returns the configuration for one new connection. As in Prometheus, it reads the files.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -171,5 +172,19 @@ func TestAClientThatIsShutOutCannotResumeItsSession(t *testing.T) {
 			_, err = s.connect(t, client)
 			require.Error(t, err)
 		})
+	}
+}
+
+func TestADeletedFileOfClientCAsWouldFailARestart(t *testing.T) {
+	ca := testcerts.NewCA(t)
+	s := serveSite(t, mutualTLS, ca.Issue(t, siteName), ca)
+	require.NoError(t, os.Remove(s.path("ca.pem")))
+	require.ErrorContains(t, s.status().Rejected, "ca.pem")
+
+	// A server starts with these.
+	for _, text := range [][]byte{{}, slices.Concat(ca.CertPEM, ca.CertPEM[:99])} {
+		require.NoError(t, os.WriteFile(s.path("ca.pem"), text, 0o600))
+		require.Error(t, s.status().InUse)
+		require.NoError(t, s.status().Rejected)
 	}
 }

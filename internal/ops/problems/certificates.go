@@ -25,7 +25,7 @@ const (
 type CertificateFault struct {
 	// InUse is about those that new connections get.
 	InUse string `json:"in_use,omitempty"`
-	// OnDisk is about changed files that the node has rejected. A restart would load them.
+	// OnDisk is about changed files that the node has rejected or cannot read. A restart would load them.
 	OnDisk string `json:"on_disk,omitempty"`
 }
 
@@ -81,7 +81,7 @@ func (f *finder) certificateFault(n *metasvc.Node, listener string, expires time
 		command = "openssl storeutl -noout -text -certs FILE"
 	)
 	who := usersOf(listener)
-	if fault.OnDisk != "" {
+	if fault.OnDisk != "" && fault.OnDisk != fault.InUse { // else there are no earlier ones to go on with
 		f.add(Problem{
 			ID: "certificate-on-disk/" + listener + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
 			What:   fmt.Sprintf("The changed certificate files of %s for %s would not work", n.ID.Name, who),

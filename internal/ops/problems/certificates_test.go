@@ -32,6 +32,7 @@ func TestFaultsOfCertificatesAreNamedOnce(t *testing.T) {
 	}{
 		"on disk": {1000 * time.Hour, CertificateFault{OnDisk: "wrong key"}, "certificate-on-disk", Attention},
 		"in use":  {1000 * time.Hour, CertificateFault{InUse: "wrong name"}, "certificate-in-use", Broken},
+		"both":    {1000 * time.Hour, CertificateFault{InUse: "no file", OnDisk: "no file"}, "certificate-in-use", Broken},
 		"expired": {-time.Hour, CertificateFault{InUse: "expired"}, "certificate", Broken},
 	} {
 		t.Run(name, func(t *testing.T) {
