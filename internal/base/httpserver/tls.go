@@ -74,12 +74,17 @@ func (t *webTLS) statusOfClientCAs() tlsfiles.Status {
 	return status
 }
 
+// turnedOff returns why all handshakes fail once the file asks for plain HTTP.
+func (t *webTLS) turnedOff() error {
+	return fmt.Errorf("%s no longer has certificates, and plain HTTP needs a restart", t.file.path)
+}
+
 // handshakeConfig returns the configuration for one new connection. As in Prometheus, it reads the files.
 func (t *webTLS) handshakeConfig() (*tls.Config, error) {
 	content, _ := t.file.reread() // the error is logged, and the last valid content applies
 	settings := content.TLS
 	if !settings.IsEnabled() {
-		return nil, fmt.Errorf("%s no longer has certificates, and plain HTTP needs a restart", t.file.path)
+		return nil, t.turnedOff()
 	}
 	t.reload(&settings)
 
@@ -125,9 +130,10 @@ func (s *Server) ReloadCertificates() (status tlsfiles.Status, ok bool) {
 	if err != nil {
 		err = fmt.Errorf("%s: %w", s.web.path, err)
 	}
-	if content.TLS.IsEnabled() {
-		s.tls.reload(&content.TLS)
+	if !content.TLS.IsEnabled() {
+		return tlsfiles.Status{Expiry: s.tls.pair.Status().Expiry, InUse: s.tls.turnedOff(), Rejected: err}, true
 	}
+	s.tls.reload(&content.TLS)
 	status = s.tls.pair.Status().Merge(s.tls.statusOfClientCAs())
 	status.Rejected = cmp.Or(status.Rejected, err)
 	return status, true

@@ -188,3 +188,12 @@ func TestADeletedFileOfClientCAsWouldFailARestart(t *testing.T) {
 		require.NoError(t, s.status().Rejected)
 	}
 }
+
+func TestAWebConfigurationThatLosesItsCertificatesIsReported(t *testing.T) {
+	ca := testcerts.NewCA(t)
+	s := serveSite(t, serverTLS, ca.Issue(t, siteName), ca)
+	require.NoError(t, os.WriteFile(s.path("web.yml"), []byte("# half written"), 0o600))
+	_, err := s.connect(t, nil)
+	require.Error(t, err)
+	require.ErrorContains(t, s.status().InUse, "no longer has certificates")
+}
