@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/prometheus/common/config"
 	"github.com/prometheus/exporter-toolkit/web"
@@ -21,6 +23,8 @@ import (
 type webTLS struct {
 	file            *webFile
 	pair, clientCAs *tlsfiles.Reloader
+	// clientCAsFail means that their current fault is logged.
+	clientCAsFail atomic.Bool
 }
 
 // openWebTLS returns nil if the file asks for plain HTTP.
@@ -56,7 +60,12 @@ func (t *webTLS) filesOf(c *web.TLSConfig) (pair, clientCAs tlsfiles.Files) {
 func (t *webTLS) reload(settings *web.TLSConfig) {
 	pair, clientCAs := t.filesOf(settings)
 	t.pair.Reload(pair, tryPair, t.file.logger)
-	t.clientCAs.Reload(clientCAs, func(*tlsfiles.Bundle) error { return nil }, t.file.logger)
+	// The Reloader would log that the earlier CAs stay in use.
+	t.clientCAs.Reload(clientCAs, func(*tlsfiles.Bundle) error { return nil }, slog.New(slog.DiscardHandler))
+	err := t.statusOfClientCAs().InUse
+	if logged := t.clientCAsFail.Swap(err != nil); err != nil && !logged {
+		t.file.logger.Error("the CAs for the clients' certificates do not work", "err", err)
+	}
 }
 
 // tryPair returns why clients would reject a pair. A server cannot know which CAs they trust, or which

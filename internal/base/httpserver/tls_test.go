@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -196,4 +197,24 @@ func TestAWebConfigurationThatLosesItsCertificatesIsReported(t *testing.T) {
 	_, err := s.connect(t, nil)
 	require.Error(t, err)
 	require.ErrorContains(t, s.status().InUse, "no longer has certificates")
+}
+
+func TestAFaultOfTheClientsCAsIsLoggedAsOneInUse(t *testing.T) {
+	ca, path := testcerts.NewCA(t), webConfig(t, mutualTLS)
+	s := &site{dir: filepath.Dir(path)}
+	ca.Issue(t, siteName).Write(t, s.path("cert.pem"), s.path("key.pem"))
+	for name, spoil := range map[string]func(string) error{"deleted": os.Remove, "emptied": func(p string) error { return os.Truncate(p, 0) }} {
+		testcerts.WriteCertificates(t, s.path("ca.pem"), ca)
+		var log strings.Builder
+		file, err := openWebFile(path, slog.New(slog.NewTextHandler(&log, nil)))
+		require.NoError(t, err)
+		followed, err := openWebTLS(file)
+		require.NoError(t, err)
+		require.NoError(t, spoil(s.path("ca.pem")))
+		for range 2 {
+			followed.reload(&file.current.Load().TLS)
+		}
+		require.Equal(t, 1, strings.Count(log.String(), "level=ERROR"), name)
+		require.NotContains(t, log.String(), "stay in use", name)
+	}
 }
