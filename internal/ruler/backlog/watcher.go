@@ -125,10 +125,10 @@ func (w *Watcher) Run(ctx context.Context) {
 
 // check notices the end of an outage, and returns Watcher.served.
 func (w *Watcher) check(ctx context.Context) time.Time {
+	ready := w.config.Ready() // first: calls that began while the node was cut off say nothing
 	if w.wasAway() {
 		w.exchange(ctx) // if another node has served meanwhile, there was no outage
 	}
-	ready := w.config.Ready()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := wallClock()

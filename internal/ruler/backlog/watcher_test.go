@@ -38,13 +38,15 @@ type node struct {
 	id      quorate.NodeID
 	dir     string
 	stop    func()
+	// cut means that the node is not ready, and that its calls are lost.
+	cut atomic.Bool
 }
 
 func (n *node) Handle(_ string, h handler) { n.cluster.handlers.Store(n.id, h) }
 
 func (n *node) Call(ctx context.Context, to quorate.NodeID, _ string, request []byte) ([]byte, error) {
 	n.cluster.calls.Add(1)
-	if h, up := n.cluster.handlers.Load(to); up {
+	if h, up := n.cluster.handlers.Load(to); up && !n.cut.Load() {
 		return h.(handler)(ctx, n.id, request)
 	}
 	<-ctx.Done()
@@ -56,7 +58,7 @@ func (n *node) start() {
 	w := New(Config{
 		Dir: n.dir, Peers: n, Logger: slog.New(slog.DiscardHandler),
 		Needed: func() bool { return !c.noRules.Load() },
-		Ready:  func() bool { return !c.unready.Load() },
+		Ready:  func() bool { return !c.unready.Load() && !n.cut.Load() },
 		Others: func() (ids []quorate.NodeID) {
 			for _, other := range c.nodes {
 				if other != n {
@@ -232,6 +234,16 @@ func TestARollingRestartIsNoOutage(t *testing.T) {
 			synctest.Wait()
 			c.expectsNothing(tenant)
 		}
+	})
+}
+
+func TestANodeThatWasCutOffReportsNoOutage(t *testing.T) {
+	inCluster(t, func(_ *testing.T, c *cluster) {
+		c.nodes[0].cut.Store(true)
+		c.pass(time.Minute + exchangeTimeout/2) // in the middle of a call
+		c.nodes[0].cut.Store(false)
+		c.pass(3 * time.Second)
+		c.expectsNothing(tenant)
 	})
 }
 
