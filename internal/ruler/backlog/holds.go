@@ -43,16 +43,26 @@ type interruption struct{ began, ended time.Time }
 
 func (i interruption) length() time.Duration { return i.ended.Sub(i.began) }
 
-// recent reports whether old samples that arrive now count as its backlog. That lasts ten times its
-// length, in which a sender catches up that sends a tenth faster than it scrapes. A sender that
+// catchUp returns for how long old samples count as the backlog of writes that have failed for a duration.
+// In ten times as long, a sender catches up that sends a tenth faster than it scrapes. A sender that
 // always lags looks the same, so it must not turn an election into a wait of MaxWait.
-func (i interruption) recent(now time.Time) bool {
-	return now.Sub(i.ended) <= backoff(i.length())+10*min(i.length(), MaxWait/10)
+func catchUp(failed time.Duration) time.Duration { return 10 * min(failed, MaxWait/10) }
+
+// caughtUp returns until when old samples count as its backlog.
+func (i interruption) caughtUp() time.Time {
+	return i.ended.Add(backoff(i.length()) + catchUp(i.length()))
 }
+
+func (i interruption) recent(now time.Time) bool { return !now.After(i.caughtUp()) }
 
 // senders is what one node knows of a tenant's senders.
 type senders struct {
-	interruption
+	// interrupted spans all failures whose backlogs overlap. Old samples belong to these until caughtUp.
+	interrupted interruption
+	caughtUp    time.Time
+	// failing is when this node saw the first of the failures that follow each other as retries do.
+	// The next of them is due by retried.
+	failing, retried time.Time
 	// holds has hold.from by hold.until, in Unix seconds.
 	holds map[int64]time.Time
 	// position is the last that was seen of the backlog. It stands in for requests that are shed unread.
@@ -61,6 +71,9 @@ type senders struct {
 	shedding interruption
 }
 
+// recent reports whether old samples that arrive now count as a backlog.
+func (s *senders) recent(now time.Time) bool { return !now.After(s.caughtUp) }
+
 // appended notes a request whose oldest relevant sample has the given time.
 func (s *senders) appended(now, oldest time.Time, failed bool) {
 	late := now.Sub(oldest) > batchDelay
@@ -68,7 +81,7 @@ func (s *senders) appended(now, oldest time.Time, failed bool) {
 		s.failed(now, oldest)
 	} else if late && s.recent(now) {
 		s.position = hold{from: oldest, until: now.Add(maxBackoff)}
-		s.add(hold{from: oldest, until: now.Add(min(backoff(s.length()), maxSilence))})
+		s.add(hold{from: oldest, until: now.Add(min(backoff(s.interrupted.length()), maxSilence))})
 	}
 }
 
@@ -88,16 +101,21 @@ func (s *senders) failed(now, oldest time.Time) {
 		return
 	}
 	if s.pending(now).IsZero() && !s.recent(now) {
-		s.began = oldest
+		s.interrupted.began = oldest
 	}
-	s.ended = now
-	s.add(hold{from: oldest, until: now.Add(backoff(age))})
+	if now.After(s.retried) {
+		s.failing = now // not oldest, which may only show that the sender lags
+	}
+	until := now.Add(backoff(age))
+	s.interrupted.ended, s.retried = now, later(s.retried, until)
+	s.caughtUp = later(s.caughtUp, until.Add(catchUp(max(now.Sub(s.failing), minOutage))))
+	s.add(hold{from: oldest, until: until})
 }
 
 // floor returns the time before which samples have nothing to do with an interruption.
 func (s *senders) floor(now time.Time) time.Time {
 	if s.recent(now) {
-		return s.began.Add(-maxHeadStart)
+		return s.interrupted.began.Add(-maxHeadStart)
 	}
 	return now.Add(-maxHeadStart)
 }
@@ -118,6 +136,13 @@ func (s *senders) pending(now time.Time) (oldest time.Time) {
 // settled reports whether there is nothing left to remember.
 func (s *senders) settled(now time.Time) bool {
 	return s.pending(now).IsZero() && !s.recent(now) && now.Sub(s.shedding.ended) > maxBackoff
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }
 
 // earlier returns the earlier of two times, of which zero means none.

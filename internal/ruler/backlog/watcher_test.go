@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -279,6 +280,45 @@ func TestASenderThatAlwaysLagsDoesNotProlongAnElection(t *testing.T) {
 			c.pass(time.Second)
 		}
 		c.expectsNothing(tenant)
+	})
+}
+
+func TestSingleRejectionsAreNoLongOutage(t *testing.T) {
+	for name, test := range map[string]struct {
+		lag, rejected time.Duration
+		seconds       []int
+	}{
+		"one of a sender with a wrong clock": {50 * time.Second, 50 * time.Second, []int{0}},
+		"one at each step of a restart":      {2 * time.Minute, 4 * time.Second, []int{0, 30, 130, 230}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(_ *testing.T, c *cluster) {
+				for second := range slices.Max(test.seconds) + 140 {
+					if slices.Contains(test.seconds, second) {
+						c.nodes[0].write(time.Now().Add(-test.rejected), errFull)
+					}
+					c.nodes[0].write(time.Now().Add(-test.lag), nil)
+					c.pass(time.Second)
+				}
+				c.expectsNothing(tenant)
+			})
+		})
+	}
+}
+
+func TestTheSlowBacklogOfRejectedWritesIsAwaited(t *testing.T) {
+	inCluster(t, func(_ *testing.T, c *cluster) {
+		sent := time.Now()
+		for _, seconds := range []time.Duration{2, 4, 9, 18, 35, 66} {
+			c.nodes[0].write(sent, errFull)
+			c.pass(seconds * time.Second)
+		}
+		for range 50 {
+			c.nodes[0].write(sent, nil)
+			c.pass(10 * time.Second)
+			c.expects(sent)
+			sent = sent.Add(12 * time.Second)
+		}
 	})
 }
 

@@ -40,9 +40,9 @@ func (w *Watcher) sendersLocked(tenant quorate.TenantID, now time.Time) *senders
 		w.tenants[tenant] = s
 		w.watching.Store(true)
 	}
-	if s.ended.Before(w.outage.ended) && w.outage.recent(now) {
-		s.interruption = interruption{began: earlier(s.began, w.outage.began), ended: w.outage.ended}
-		s.position = w.returning
+	if s.interrupted.ended.Before(w.outage.ended) && w.outage.recent(now) {
+		s.interrupted = interruption{began: earlier(s.interrupted.began, w.outage.began), ended: w.outage.ended}
+		s.caughtUp, s.position = later(s.caughtUp, w.outage.caughtUp()), w.returning
 	}
 	return s
 }
