@@ -40,6 +40,7 @@ func (e *evaluation) fill(ctx context.Context, at time.Time) bool {
 	p.skipTo(slotFrom(g, at.Add(-maxFillAge-g.Interval())))
 	sources := e.sources()
 	deadline := time.Now().Add(min(g.Interval()/2, fillTimeout))
+	var failed cursor // the last that was to be repeated
 	for {
 		slot := p.next(at)
 		e.recorded.Store(slot.UnixNano())
@@ -49,15 +50,22 @@ func (e *evaluation) fill(ctx context.Context, at time.Time) bool {
 		if slot.Equal(at) {
 			return true
 		}
-		if !e.mayGoOn(ctx, deadline) || !e.fillSlot(ctx, slot, at) {
+		if !e.mayGoOn(ctx, deadline) {
 			return false
+		}
+		if c := e.fillSlot(ctx, slot, at); c != nil {
+			// One more attempt at once: a large group would never catch up if each error cost an interval.
+			if (c.index == failed.index && c.next.Equal(failed.next)) || !e.pause(ctx, deadline) {
+				return false
+			}
+			failed = *c
 		}
 	}
 }
 
 // fillSlot makes one missed evaluation. It stops at a rule that is to be repeated, since later rules may
-// read its results, and a stored sample cannot be corrected.
-func (e *evaluation) fillSlot(ctx context.Context, slot, at time.Time) bool {
+// read its results, and a stored sample cannot be corrected. It returns the cursor of that rule, or nil.
+func (e *evaluation) fillSlot(ctx context.Context, slot, at time.Time) *cursor {
 	g, stored := e.group, true
 	for _, c := range e.progress.cursors {
 		if !c.next.Equal(slot) {
@@ -68,18 +76,18 @@ func (e *evaluation) fillSlot(ctx context.Context, slot, at time.Time) bool {
 		e.at, e.began, e.left = slot, time.Now(), []rules.Rule{rule}
 		g.Eval(ctx, slot)
 		if rule.GetEvaluationTimestamp().Before(e.began) { // the manager has stopped the group
-			return false
+			return c
 		}
 		rule.SetEvaluationTimestamp(stamp) // the API shows the last current evaluation
 		if !c.advance(rule.LastError(), slot.Add(g.Interval()), at) {
-			return false
+			return c
 		}
 		stored = stored && rule.LastError() == nil
 	}
 	if stored && slot.After(e.progress.last) {
 		e.ruler.metrics.filled.Inc()
 	}
-	return true
+	return nil
 }
 
 // locate moves the cursors to where the last node has stopped: its last results, or else the start of

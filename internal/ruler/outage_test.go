@@ -2,6 +2,7 @@ package ruler
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -258,6 +259,27 @@ func TestAGroupThatCannotCatchUpReturnsToThePresent(t *testing.T) {
 		}
 		times := w.times(t, "r")
 		require.Less(t, time.Since(times[len(times)-1]), 2*time.Minute)
+	})
+}
+
+func TestSomeRejectedResultsDoNotStallAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, queries := newWorld(t), 0
+		w.query = func(expression string, at time.Time) (upstream.Vector, error) {
+			if expression == "m" {
+				queries++
+			}
+			w.full.Store(expression == "m" && queries%5 == 0)
+			return found(at, "a"), nil
+		}
+		text := "name: g\ninterval: 15s\nrules:\n"
+		for i := range 20 {
+			text += fmt.Sprintf("- {record: r%d, expr: m}\n", i)
+		}
+		defer w.evaluate(t, "n1", text+"- {alert: A, expr: r0}\n")()
+		pass(t, 5*time.Minute)
+		require.GreaterOrEqual(t, len(w.times(t, "r19")), 19)
+		require.GreaterOrEqual(t, len(w.times(t, forStateMetric)), 19)
 	})
 }
 
