@@ -180,18 +180,21 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	if !e.awaitBacklog(ctx, at) {
 		return
 	}
-	if !e.fill(ctx, at) {
-		e.evaluateIndependent(ctx, at)
-		return
+	due := g.Rules()
+	if !e.fill(ctx, at, g.Interval()/2) { // which leaves time for the alerting rules that need not wait
+		due = e.evaluateIndependent(ctx, at)
+		if !e.fill(ctx, at, time.Until(at.Add(g.Interval()))) {
+			return
+		}
 	}
-	e.note(e.run(ctx, g.Rules(), at))
+	e.note(e.run(ctx, due, at))
 	e.ruler.metrics.missed.Add(float64(e.progress.complete(g, at)))
 	e.recorded.Store(e.progress.next(at.Add(g.Interval())).UnixNano())
 }
 
 // evaluateIndependent evaluates the alerting rules that need not wait for missed evaluations. The others
-// keep their alerts.
-func (e *evaluation) evaluateIndependent(ctx context.Context, at time.Time) {
+// keep their alerts. It returns the rules that it has not evaluated.
+func (e *evaluation) evaluateIndependent(ctx context.Context, at time.Time) []rules.Rule {
 	e.skip(e.group, errFilling)
 	independent := e.independent()
 	for _, rule := range e.group.AlertingRules() {
@@ -200,6 +203,7 @@ func (e *evaluation) evaluateIndependent(ctx context.Context, at time.Time) {
 		}
 	}
 	_ = e.run(ctx, independent, at) // each rule has its own error, and the group already has one
+	return slices.DeleteFunc(slices.Clone(e.group.Rules()), func(r rules.Rule) bool { return slices.Contains(independent, r) })
 }
 
 // run evaluates some rules of the group at the current one of its times, and returns the first failure.

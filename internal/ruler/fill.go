@@ -16,9 +16,8 @@ import (
 var errFilling = quorate.Errorf(quorate.Unavailable, "missed evaluations of recording rules are filled in first")
 
 // fill evaluates the recording rules at the times before at that they have missed, oldest first.
-// It reports whether all rules can now be evaluated at that time. It takes about half an interval at most,
-// which leaves time for the alerting rules that need not wait.
-func (e *evaluation) fill(ctx context.Context, at time.Time) bool {
+// It reports whether all rules can now be evaluated at that time. It begins no evaluation after the limit.
+func (e *evaluation) fill(ctx context.Context, at time.Time, limit time.Duration) bool {
 	g, p := e.group, &e.progress
 	if p.filling.IsZero() {
 		p.filling = time.Now()
@@ -39,7 +38,7 @@ func (e *evaluation) fill(ctx context.Context, at time.Time) bool {
 	}
 	p.skipTo(slotFrom(g, at.Add(-maxFillAge-g.Interval())))
 	sources := e.sources()
-	deadline := time.Now().Add(min(g.Interval()/2, fillTimeout))
+	deadline := time.Now().Add(min(limit, fillTimeout))
 	var failed cursor // the last that was to be repeated
 	for {
 		slot := p.next(at)

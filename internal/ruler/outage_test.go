@@ -258,7 +258,7 @@ func TestAGroupThatCannotCatchUpReturnsToThePresent(t *testing.T) {
 			pass(t, fillTimeout+3*time.Minute)
 		}
 		times := w.times(t, "r")
-		require.Less(t, time.Since(times[len(times)-1]), 2*time.Minute)
+		require.Less(t, time.Since(times[len(times)-1]), 3*time.Minute)
 	})
 }
 
@@ -280,6 +280,28 @@ func TestSomeRejectedResultsDoNotStallAGroup(t *testing.T) {
 		pass(t, 5*time.Minute)
 		require.GreaterOrEqual(t, len(w.times(t, "r19")), 19)
 		require.GreaterOrEqual(t, len(w.times(t, forStateMetric)), 19)
+	})
+}
+
+func TestAGroupThatTakesOverHalfItsIntervalCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		began := time.Now()
+		w.query = func(expression string, at time.Time) (upstream.Vector, error) {
+			if expression == "m" {
+				<-time.NewTimer(35 * time.Second).C
+			} else if at.Sub(began) < 4*time.Minute {
+				return nil, nil
+			}
+			return found(at, "a"), nil
+		}
+		defer w.evaluate(t, "n1", groupWith("- {record: r, expr: m}\n- {alert: A, expr: r}\n"))()
+		for _, lost := range []bool{false, true, false, false, false} {
+			w.lost.Store(lost)
+			pass(t, 2*time.Minute)
+		}
+		require.Len(t, w.wasSent(), 1)
+		require.Empty(t, w.last.Failures())
 	})
 }
 
