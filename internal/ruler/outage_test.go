@@ -305,6 +305,18 @@ func TestAGroupThatTakesOverHalfItsIntervalCatchesUp(t *testing.T) {
 	})
 }
 
+func TestSamplesThatArriveWithinTheOffsetDoNotSilenceAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		defer w.evaluate(t, "n1", "name: g\ninterval: 10s\nrules: [{record: r, expr: m}, {alert: A, expr: m}]")()
+		for range 60 {
+			w.expect(time.Now().Add(-55*time.Second - backlog.MaxSilence)) // as for a sender that lags by 55 s
+			pass(t, time.Second)
+		}
+		require.Len(t, w.wasSent(), 1)
+	})
+}
+
 // noHandlerError is the answer of a node that lacks a method.
 type noHandlerError struct{}
 

@@ -13,8 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/ruler/backlog"
 )
 
-// pollEvery is how often a group looks whether its wait is over.
-const pollEvery = 250 * time.Millisecond
+const (
+	// pollEvery is how often a group looks whether its wait is over.
+	pollEvery = 250 * time.Millisecond
+	// nearlyThere is the longest wait that a sender causes whose samples arrive within the query offset.
+	// It allows for the reports between nodes.
+	nearlyThere = backlog.MaxSilence + 3*time.Second
+)
 
 var errBacklog = quorate.Errorf(quorate.Unavailable, "it waits up to %v for samples that senders could not deliver", backlog.MaxWait)
 
@@ -35,7 +40,7 @@ func (s *stopwatch) run() {
 func (s *stopwatch) stop() { s.read = time.Time{} }
 
 // awaitBacklog waits while samples that an evaluation reads may be under way. It returns false if
-// they still are when the next evaluation is due.
+// they still are when the next evaluation is due, unless they are nearly there.
 func (e *evaluation) awaitBacklog(ctx context.Context, at time.Time) bool {
 	if !e.held(at) {
 		return true
@@ -47,7 +52,11 @@ func (e *evaluation) awaitBacklog(ctx context.Context, at time.Time) bool {
 	for _, rule := range e.group.AlertingRules() {
 		e.keepFiring(ctx, rule, at)
 	}
-	for e.pause(ctx, at.Add(e.group.Interval())) {
+	deadline := at.Add(e.group.Interval())
+	if e.group.Interval() < nearlyThere && at.Add(-e.group.QueryOffset()).Sub(e.ruler.config.Pending(e.tenant)) < nearlyThere {
+		deadline = at.Add(nearlyThere) // the next evaluation would have to wait as long
+	}
+	for e.pause(ctx, deadline) {
 		if !e.held(at) {
 			return true
 		}

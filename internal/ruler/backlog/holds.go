@@ -15,8 +15,8 @@ const (
 	maxBackoff = 75 * time.Second
 	// batchDelay is the age up to which an arriving sample is no backlog. Prometheus batches for 5 s.
 	batchDelay = 10 * time.Second
-	// maxSilence is how long a sender may pause while it delivers a backlog without errors.
-	maxSilence = 30 * time.Second
+	// MaxSilence is how long a sender may pause while it delivers a backlog without errors.
+	MaxSilence = 30 * time.Second
 	// maxHeadStart is how much older than an interruption the samples of its backlog may be.
 	maxHeadStart = time.Minute
 )
@@ -81,7 +81,7 @@ func (s *senders) appended(now, oldest time.Time, failed bool) {
 		s.failed(now, oldest)
 	} else if late && s.recent(now) {
 		s.position = hold{from: oldest, until: now.Add(maxBackoff)}
-		s.add(hold{from: oldest, until: now.Add(min(backoff(s.interrupted.length()), maxSilence))})
+		s.add(hold{from: oldest, until: now.Add(min(backoff(s.interrupted.length()), MaxSilence))})
 	}
 }
 

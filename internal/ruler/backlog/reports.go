@@ -14,7 +14,7 @@ const (
 	// exchangeTimeout bounds the wait for other nodes. Their answers must be younger than minOutage then.
 	exchangeTimeout = time.Second
 	// reportLifetime is how long the holds of a node outlive it, while its senders look for another.
-	reportLifetime = maxSilence
+	reportLifetime = MaxSilence
 )
 
 // report has the holds of another node.

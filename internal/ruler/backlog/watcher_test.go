@@ -185,7 +185,7 @@ func TestAllNodesWaitForTheSlowestSender(t *testing.T) {
 			c.expects(sent)
 		}
 		c.expectsNothing(otherTenant)
-		c.pass(maxSilence)
+		c.pass(MaxSilence)
 		c.expectsNothing(tenant)
 	})
 }
