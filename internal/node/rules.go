@@ -81,6 +81,7 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 		Self:     s.self,
 		Peers:    s.port,
 		Pending:  s.backlog.Pending,
+		Outage:   s.backlog.Outage,
 		Query: func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error) {
 			return s.handlers.Load().queries.Evaluate(ctx, tenant, expression, at)
 		},

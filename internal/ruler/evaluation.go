@@ -177,6 +177,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 		}
 		e.restored = true
 	}
+	e.noticeOutage(at)
 	if !e.awaitBacklog(ctx, at) {
 		return
 	}

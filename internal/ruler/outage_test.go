@@ -317,6 +317,38 @@ func TestSamplesThatArriveWithinTheOffsetDoNotSilenceAGroup(t *testing.T) {
 	})
 }
 
+func TestAGroupThatSleepsThroughTheWaitStaysBehindItsSources(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			stored := w.stored(t)
+			w.query = func(expression string, at time.Time) (upstream.Vector, error) {
+				if expression != "m" {
+					return stored(expression, at)
+				}
+				<-time.NewTimer(10 * time.Second).C
+				return found(at, "a"), nil
+			}
+			texts := []string{groupWith("- {record: r, expr: m}\n"), "name: g\ninterval: 2m\nrules: [{alert: Gone, expr: absent(r) and on() hour() == 0}]"}
+			stop := w.evaluateAll(t, texts...)
+			pass(t, 10*time.Minute)
+			down := time.Now()
+			w.lost.Store(true)
+			pass(t, 30*time.Minute)
+			if restarts {
+				stop()
+				stop = w.evaluateAll(t, texts...)
+			}
+			defer stop()
+			w.backSince(down) // and no group is due before the senders have delivered
+			w.lost.Store(false)
+			pass(t, 12*time.Minute)
+			require.Empty(t, w.wasSent(), "restarts: %v", restarts)
+			require.Empty(t, w.last.Failures())
+		})
+	}
+}
+
 // noHandlerError is the answer of a node that lacks a method.
 type noHandlerError struct{}
 

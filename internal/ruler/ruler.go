@@ -44,6 +44,8 @@ type Config struct {
 	Peers Peers
 	// Pending returns the time from which on samples of a tenant may be under way, or zero if none are.
 	Pending func(tenant quorate.TenantID) time.Time
+	// Outage returns the last time in which no node was ready, or zeros.
+	Outage func() (began, ended time.Time)
 	// Query evaluates an expression for a tenant.
 	Query func(ctx context.Context, tenant, expression string, at time.Time) (upstream.Vector, error)
 	// Samples returns the samples of a tenant.

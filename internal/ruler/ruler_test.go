@@ -64,6 +64,8 @@ type world struct {
 	expired []string
 	// pending is the time from which on samples are under way.
 	pending time.Time
+	// down and up are the ends of the last outage.
+	down, up time.Time
 	// broken makes reads of stored samples fail.
 	broken bool
 }
@@ -183,12 +185,24 @@ func (w *world) expected(quorate.TenantID) time.Time {
 	return w.pending
 }
 
+func (w *world) backSince(down time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.down, w.up = down, time.Now()
+}
+
+func (w *world) outage() (began, ended time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.down, w.up
+}
+
 func (w *world) start(t *testing.T, m oneMap) (stop func()) {
 	t.Helper()
 	group := m.group
 	r, err := New(Config{
 		Self: group.Node, Metadata: m, Logger: slog.New(slog.DiscardHandler), Write: w.write,
-		Peers: port{w, group.Node}, Pending: w.expected,
+		Peers: port{w, group.Node}, Pending: w.expected, Outage: w.outage,
 		Query: func(_ context.Context, _, expression string, at time.Time) (upstream.Vector, error) {
 			if w.query == nil {
 				return found(at, "a"), nil

@@ -39,6 +39,16 @@ func (s *stopwatch) run() {
 
 func (s *stopwatch) stop() { s.read = time.Time{} }
 
+// noticeOutage tells the first evaluation after a long outage of it. With a long interval, that may be
+// due only after the backlog has arrived, and while the groups that it reads still fill in.
+func (e *evaluation) noticeOutage(at time.Time) {
+	began, ended := e.ruler.config.Outage()
+	first := e.progress.last.Before(ended) && at.Sub(ended) < e.group.Interval()+assignedWithin
+	if first && e.progress.outage.IsZero() && ended.Sub(began) > assignedWithin {
+		e.progress.interrupt(began)
+	}
+}
+
 // awaitBacklog waits while samples that an evaluation reads may be under way. It returns false if
 // they still are when the next evaluation is due, unless they are nearly there.
 func (e *evaluation) awaitBacklog(ctx context.Context, at time.Time) bool {

@@ -83,6 +83,13 @@ func (w *Watcher) Pending(tenant quorate.TenantID) time.Time {
 	return oldest
 }
 
+// Outage returns the last time in which no node was ready, or zeros if this node has seen none end.
+func (w *Watcher) Outage() (began, ended time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.outage.began, w.outage.ended
+}
+
 // wallClock returns the time without its monotonic part, which stands still in a suspended machine.
 func wallClock() time.Time { return time.Now().Round(0) }
 

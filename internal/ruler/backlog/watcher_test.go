@@ -160,14 +160,18 @@ func TestSendersGetTheTimeOfTheirBackoff(t *testing.T) {
 		}, 70 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inCluster(t, func(_ *testing.T, c *cluster) {
+			inCluster(t, func(t *testing.T, c *cluster) {
 				began := time.Now()
 				test.fault(c)
+				back := time.Now()
 				c.expects(began)
 				c.pass(test.wait)
 				c.expects(began)
 				c.pass(10 * time.Second)
 				c.expectsNothing(tenant)
+				from, to := c.nodes[0].Outage()
+				require.WithinDuration(t, began, from, minOutage)
+				require.WithinDuration(t, back, to, minOutage)
 			})
 		})
 	}
