@@ -82,7 +82,7 @@ func loseFirstLeader(t *testing.T, f *fetcher) (c *cluster, first *node, lines [
 		cfg.Fetch = f.fetch
 		cfg.LogStore = func(o LogOptions) (LogStore, error) {
 			s, err := WAL()(o)
-			return delayedLog{s}, err
+			return delayedLog{s, func() { pauseFor(time.Millisecond) }}, err
 		}
 	})
 	var lost quorate.NodeID
@@ -102,9 +102,12 @@ func loseFirstLeader(t *testing.T, f *fetcher) (c *cluster, first *node, lines [
 }
 
 // delayedLog lets a bubble's time pass in each append, so that all other goroutines run first.
-type delayedLog struct{ LogStore }
+type delayedLog struct {
+	LogStore
+	delay func()
+}
 
 func (s delayedLog) StoreLogs(logs []*raft.Log) error {
-	pauseFor(time.Millisecond)
+	s.delay()
 	return s.LogStore.StoreLogs(logs)
 }

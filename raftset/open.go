@@ -61,6 +61,7 @@ type files struct {
 	guard     *guard
 	manifests *manifestStore
 	votes     *logstore.Votes
+	voteTimes voteTimes
 	log       *logstore.Log
 	local     Member
 	tail      tail
@@ -90,7 +91,7 @@ func (h *Host) openFiles(dir string, set quorate.ReplicaSetID, replica quorate.R
 	if o.local, err = h.identify(m); err != nil {
 		return nil, err
 	}
-	if o.votes, err = h.openVotes(dir, m, o.guard); err != nil {
+	if o.votes, err = h.openVotes(dir, m, o.guard, &o.voteTimes); err != nil {
 		return nil, err
 	}
 	o.log, err = h.stable(dir, set, replica).OpenLog(logstore.Config{
@@ -108,13 +109,15 @@ func (h *Host) openFiles(dir string, set quorate.ReplicaSetID, replica quorate.R
 
 // openVotes opens the vote file. The library panics when a term is not saved,
 // so a failure parks its main loop instead of returning.
-func (h *Host) openVotes(dir string, m *manifest, guard *guard) (*logstore.Votes, error) {
+func (h *Host) openVotes(dir string, m *manifest, guard *guard, times *voteTimes) (*logstore.Votes, error) {
 	publish := h.writer(guard, m.set, m.replica, "save the vote").publishing(h.cfg.publish)
 	files := h.stable(dir, m.set, m.replica)
 	files.Publish = func(path string, data []byte) error {
+		began := time.Now()
 		if err := publish(path, data); err != nil {
 			return guard.park(err)
 		}
+		times.noteSave(time.Since(began))
 		return nil
 	}
 	return files.OpenVotes()
@@ -248,7 +251,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 		stopped:  make(chan struct{}),
 		failed:   make(chan struct{}),
 	}
-	g.gate, g.pace = newGate(g), &pace{group: g}
+	g.gate, g.pace = newGate(g), &pace{group: g, votes: &o.voteTimes}
 	g.transport = h.cfg.newTransport(g)
 	brake := newReplay(0, g.guard.halted)
 	if len(book.latest().servers) == 1 {

@@ -281,7 +281,13 @@ func (t *peerTransport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args
 		uncalled.LeadershipTransfer = false
 		args = &uncalled
 	}
-	return t.call(id, t.control(t.to(id, askVote).voteRequest(args)), resp)
+	request, began := t.control(t.to(id, askVote).voteRequest(args)), time.Now()
+	request.timeout *= voteTimeouts
+	if err := t.call(id, request, resp); err != nil {
+		return err
+	}
+	t.group.pace.votes.noteAnswer(time.Since(began))
+	return nil
 }
 
 // errNoPreVote is all that the library is told of a pre-vote that failed: it

@@ -44,6 +44,7 @@ func (h *Host) pulse() {
 // are terms, votes and promises.
 type pace struct {
 	group *Group
+	votes *voteTimes
 
 	mu sync.Mutex
 	// stored is the last entry that was given to the log, whose write may not have ended.
@@ -88,6 +89,9 @@ func (p *pace) pulse(now time.Time) (quiet bool) {
 	defer p.mu.Unlock()
 	if p.group.raft.State() != raft.Follower {
 		p.bypassed = false // a heartbeat may have crossed the start of an election
+	}
+	if leader, _ := p.group.raft.LeaderWithID(); leader != "" {
+		p.votes.forget()
 	}
 	if p.calm++; !p.isCalmLocked(now) {
 		p.wakeLocked()
@@ -213,11 +217,11 @@ func (p *pace) setLocked(timeout time.Duration) {
 	if p.bypassed {
 		timeout = never
 	}
-	rc := g.raft.ReloadableConfig()
-	if rc.HeartbeatTimeout == timeout {
+	rc, election := g.raft.ReloadableConfig(), max(timeout, p.votes.election())
+	if rc.HeartbeatTimeout == timeout && rc.ElectionTimeout == election {
 		return
 	}
-	rc.HeartbeatTimeout, rc.ElectionTimeout = timeout, timeout
+	rc.HeartbeatTimeout, rc.ElectionTimeout = timeout, election
 	if err := g.raft.ReloadConfig(rc); err != nil {
 		// No timeout here is shorter than the one that NewRaft has accepted.
 		g.logger.Warn("failed to change the heartbeat timeout", "err", err)

@@ -10,8 +10,8 @@ const (
 	// among disks of 1 ms is missed, but nodes on good hardware are never compared by their noise.
 	minSlow   = 20 * time.Millisecond
 	slowRatio = 4
-	// From slowForVotes, a disk is suspect whatever its peers take. A vote needs four syncs, and counts only
-	// within a second.
+	// From slowForVotes, a disk is suspect whatever its peers take. A vote needs four syncs, so an election
+	// that depends on it would miss its first timeout.
 	slowForVotes = 200 * time.Millisecond
 
 	// busyShare is the part of its processors from which a process counts as busy. Its own goroutines then

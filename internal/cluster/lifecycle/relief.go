@@ -134,8 +134,8 @@ func (r *relief) better(g *raftset.Group, now time.Time) (to replicaID, ok bool)
 }
 
 // mustKeep reports whether a group has no majority of sound nodes. Every commit then waits for one of the
-// others, whoever leads. And a vote on a slow disk can take longer than an election, so a transfer could
-// leave the group without any leader. Only a full node takes that risk, since it accepts no writes.
+// others, whoever leads. And votes on slow disks take seconds, in which a transfer would leave the group
+// without any leader. Only a full node takes that risk, since it accepts no writes.
 func (r *relief) mustKeep(g *raftset.Group, now time.Time) bool {
 	if r.own() == handicapFull {
 		return false

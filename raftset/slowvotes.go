@@ -1,0 +1,46 @@
+package raftset
+
+import (
+	"sync"
+	"time"
+)
+
+// voteTimeouts is the number of heartbeat timeouts for which a candidate waits for a voter's answer.
+// The voter saves the term and then its vote, which takes four syncs. Disks that are too slow for
+// this limit also miss the heartbeats of a leader.
+const voteTimeouts = 4
+
+// voteTimes are the longest times that votes have taken since a replica last knew a leader. An
+// election lasts at least that long. Otherwise, a set that needs a slow disk's vote would begin new
+// elections for ever: with syncs of 0.4 s, a vote takes 1.6 s.
+type voteTimes struct {
+	mu         sync.Mutex
+	own, other time.Duration
+}
+
+// noteSave takes the time for which this replica has saved a term or a vote. A candidate saves both.
+func (v *voteTimes) noteSave(took time.Duration) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.own = max(v.own, 2*took)
+}
+
+// noteAnswer takes the time after which another voter has answered a request for its vote.
+func (v *voteTimes) noteAnswer(took time.Duration) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.other = max(v.other, took)
+}
+
+func (v *voteTimes) forget() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.own, v.other = 0, 0
+}
+
+// election returns the time that an election needs. The library may ask a voter only after it has saved its own vote.
+func (v *voteTimes) election() time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.own + v.other
+}
