@@ -36,6 +36,10 @@ func TestProtocol49ANodeThatKeepsFailingIsNamedAndGivesUpTheMetadata(t *testing.
 		return strings.Contains(text, settings[2].NodeName+" keeps crashing")
 	}
 	testwait.For(t, "the status to name the node", isNamed)
+	testwait.For(t, "ok-to-stop not to count on the node", func() bool {
+		_, text := testserver.Server{HTTP: nodes[0].AdminAddr()}.Request(t, http.MethodGet, "/api/v1/admin/nodes/ok-to-stop", nil)
+		return strings.Contains(text, settings[2].NodeName+" keeps crashing")
+	})
 
 	testwait.For(t, "the node to be given the metadata", func() bool {
 		return slices.ContainsFunc(nodes[:2], func(n *Node) bool {

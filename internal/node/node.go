@@ -263,7 +263,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
 		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
 		Backups: n.archive.backups, Archives: n.archive.mount, Metrics: n.use.reports, TokensRequired: n.listeners.access.Required,
-		TryCertificates: n.certificates().tryNow,
+		TryCertificates: n.certificates().tryNow, Crashing: n.member.fitness.KeepsCrashing,
 	})
 }
 

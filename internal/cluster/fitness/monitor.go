@@ -75,6 +75,9 @@ func (m *Monitor) Level(node quorate.NodeID) Level {
 // IsImpaired reports whether a node's level is Impaired.
 func (m *Monitor) IsImpaired(node quorate.NodeID) bool { return m.reportOf(node).verdict.Cause != None }
 
+// KeepsCrashing reports whether this node is in a crash loop.
+func (m *Monitor) KeepsCrashing() bool { return m.reportOf(m.cfg.Self).verdict.Cause == CrashLoop }
+
 // Impairments returns the verdicts of the impaired nodes, by the text of their IDs.
 func (m *Monitor) Impairments() map[string]Verdict {
 	m.mu.RLock()

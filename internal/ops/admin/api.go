@@ -97,6 +97,8 @@ type Config struct {
 	Report func() problems.Report
 	// Stopping reports whether this node has begun to stop.
 	Stopping func() bool
+	// Crashing reports whether this node is in a crash loop.
+	Crashing func() bool
 	// TryCertificates reads the files of this node's listeners, and returns their faults by listener.
 	TryCertificates func(context.Context) map[string]problems.CertificateFault
 	// Vitals remembers how this node has done.
@@ -157,7 +159,10 @@ func New(c Config) *API {
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
-	a.stops = &stopAPI{self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas, stopping: c.Stopping, tryCertificates: c.TryCertificates}
+	a.stops = &stopAPI{
+		self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas,
+		stopping: c.Stopping, crashing: c.Crashing, tryCertificates: c.TryCertificates,
+	}
 	a.membership = &memberAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas}
 	a.sets = &setAPI{self: c.Node, client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
 	a.meta = &metaAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata}

@@ -48,6 +48,8 @@ type Obstacle struct {
 type standing struct {
 	// Stopping means that the node stops, or was allowed to.
 	Stopping bool `json:"stopping"`
+	// Crashing means that the node is in a crash loop, and so may be down again at any moment.
+	Crashing bool `json:"crashing,omitempty"`
 	// Usable are the node's replicas that can store entries, or serve a sealed file.
 	Usable map[quorate.ReplicaID]bool `json:"usable"`
 	// Meta means that the node's replica of the metadata group runs.
@@ -95,6 +97,7 @@ type stopAPI struct {
 	metadata MetadataGroup
 	local    Replicas
 	stopping func() bool
+	crashing func() bool
 
 	tryCertificates func(context.Context) map[string]problems.CertificateFault
 
@@ -186,7 +189,7 @@ func (a *stopAPI) standing(ctx context.Context) standing {
 			s.Usable[r.Replica] = true
 		}
 	}
-	s.Certificates = certificates
+	s.Certificates, s.Crashing = certificates, a.crashing()
 	s.Stopping = a.stopping() || a.reservation.held()
 	return s
 }

@@ -143,6 +143,8 @@ func (j stopJudge) condition(g group, v lifecycle.Voter) (c health.Condition, wh
 		return health.Silent, "does not answer (it is down, or its version lacks this check)"
 	case s.Stopping:
 		return health.Silent, "is about to stop"
+	case s.Crashing:
+		return health.Silent, "keeps crashing"
 	case !usable:
 		return health.Broken, "has no working replica"
 	case !v.CaughtUp:

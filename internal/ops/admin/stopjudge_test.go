@@ -63,6 +63,8 @@ func TestWhatStandsInTheWayOfAStop(t *testing.T) {
 		"the leader is down":   {5, func(s *scene) { s.down(2) }, "no leader reports which replicas have caught up; n2" + silent, false},
 		"one lags":             {3, func(s *scene) { s.voters[2].CaughtUp = false }, "1 of 3 voters would be left; n3 has not caught up", false},
 		"one is about to stop": {3, func(s *scene) { s.change(3, func(st *standing) { st.Stopping = true }) }, "1 of 3 voters would be left; n3 is about to stop", false},
+		"one keeps crashing":   {3, func(s *scene) { s.change(3, func(st *standing) { st.Crashing = true }) }, "1 of 3 voters would be left; n3 keeps crashing", false},
+		"it keeps crashing":    {3, func(s *scene) { s.change(1, func(st *standing) { st.Crashing = true }) }, "", false},
 		"one is damaged":       {3, func(s *scene) { s.change(3, func(st *standing) { st.Usable = nil }) }, "1 of 3 voters would be left; n3 has no working replica", false},
 		"a deposed leader has seen no lag": {3, func(s *scene) {
 			s.lead(3, 4, newScene(3).voters)
