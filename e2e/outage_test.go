@@ -241,7 +241,7 @@ func underMemoryLimit(t *testing.T, binary string, bytes int) string {
 	if v1 := regexp.MustCompile(`:memory:(.*)`).FindSubmatch(own); v1 != nil {
 		parent, limit = filepath.Join(parent, "memory", string(v1[1])), "memory.limit_in_bytes"
 	}
-	group, err := os.MkdirTemp(parent, "quorate-")
+	group, err := os.MkdirTemp(parent, "quorate-") //nolint:usetesting // a directory there is a cgroup
 	if err != nil {
 		t.Fatalf("make a cgroup, which needs root: %v", err)
 	}
