@@ -192,7 +192,7 @@ func (c *Controller) election() (<-chan struct{}, time.Duration) {
 	if _, leads := c.cfg.Leadership(); leads {
 		return changed, leadershipPoll
 	}
-	return changed, passEvery
+	return changed, waiting.ToTick(passEvery)
 }
 
 // pass runs all loops once if this node leads. First the group confirms the state

@@ -197,7 +197,7 @@ func (s *Service) runMetaReplica(ctx context.Context) (removed bool) {
 		cancel()
 		<-stopped
 	}()
-	tick := time.NewTicker(leaderlessFor)
+	tick := time.NewTimer(leaderlessFor)
 	defer tick.Stop()
 	for {
 		select {
@@ -214,6 +214,7 @@ func (s *Service) runMetaReplica(ctx context.Context) (removed bool) {
 			if s.Link.Replaced() || replica.group.Status().Leader.Replica == 0 && s.metaReplicaRemoved(ctx) {
 				return true
 			}
+			tick.Reset(waiting.ToTick(leaderlessFor))
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (f *Follower) Run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for waiting.On(ctx, timer.C) == nil {
-		next, err := FollowEvery, error(nil)
+		next, err := waiting.ToTick(FollowEvery), error(nil)
 		switch {
 		case f.Path() == "":
 		case !f.Leads():
