@@ -151,6 +151,12 @@ func (g *Group) Status() Status {
 	return s
 }
 
+// Leaderless reports whether this replica knows no leader, and has known none for a heartbeat
+// timeout. A handover or an ordinary election is over sooner.
+func (g *Group) Leaderless() bool {
+	return g.leader().Replica == 0 && time.Since(g.pace.lastLed()) > g.host.cfg.HeartbeatTimeout
+}
+
 func stateOf(s raft.RaftState) State {
 	switch s {
 	case raft.Follower:

@@ -55,6 +55,8 @@ type pace struct {
 	woken chan struct{}
 	// heard is when the inbox last answered a heartbeat without the library.
 	heard time.Time
+	// led is the last pulse at which the replica knew a leader.
+	led time.Time
 	// bypassed means that the library misses such heartbeats. It then has no timer, with which it
 	// would take its leader for lost. The vigil watches instead, also while the group is busy.
 	bypassed bool
@@ -82,6 +84,13 @@ func (p *pace) lastContactLocked() time.Time {
 	return p.heard
 }
 
+// lastLed returns when the replica was last seen to know a leader.
+func (p *pace) lastLed() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.led
+}
+
 // pulse lets the group fall quiet, or wakes it. It reports whether the group is quiet,
 // and never blocks.
 func (p *pace) pulse(now time.Time) (quiet bool) {
@@ -91,6 +100,7 @@ func (p *pace) pulse(now time.Time) (quiet bool) {
 		p.bypassed = false // a heartbeat may have crossed the start of an election
 	}
 	if leader, _ := p.group.raft.LeaderWithID(); leader != "" {
+		p.led = now
 		p.votes.forget()
 	}
 	if p.calm++; !p.isCalmLocked(now) {

@@ -80,7 +80,7 @@ func (s *status) ready() error {
 const maxStartTime = 2 * time.Minute
 
 // startWaitsFor returns what a starting node waits for, or "" if the node is not starting. A node
-// that has been ready is not starting, although each election makes it unready for a moment.
+// that has been ready is not starting, although a long election makes it unready for a moment.
 func (s *status) startWaitsFor() string {
 	err := s.ready()
 	if err == nil || s.wasReady.Load() || s.stopping.Load() || time.Since(s.began) >= maxStartTime {

@@ -204,7 +204,7 @@ func (r *replica) readyLocked() error {
 	case r.group == nil:
 		return errNotOpen
 	}
-	if r.group.Status().Leader.Replica == 0 { // without one, the replay waits too
+	if r.group.Leaderless() { // without a leader, the replay waits too
 		return errNoLeader
 	}
 	if !r.isReplayedLocked() {
