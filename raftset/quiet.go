@@ -227,7 +227,7 @@ func (p *pace) setLocked(timeout time.Duration) {
 	if p.bypassed {
 		timeout = never
 	}
-	rc, election := g.raft.ReloadableConfig(), max(timeout, p.votes.election())
+	rc, election := g.raft.ReloadableConfig(), max(timeout, p.votes.election(g.host.cfg.HeartbeatTimeout))
 	if rc.HeartbeatTimeout == timeout && rc.ElectionTimeout == election {
 		return
 	}

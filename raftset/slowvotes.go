@@ -39,8 +39,11 @@ func (v *voteTimes) forget() {
 }
 
 // election returns the time that an election needs. The library may ask a voter only after it has saved its own vote.
-func (v *voteTimes) election() time.Duration {
+// A vote counts with voteTimeouts heartbeat timeouts at most. Otherwise, one pause of the process or its disk would
+// delay the next attempts for several times as long.
+func (v *voteTimes) election(heartbeatTimeout time.Duration) time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.own + v.other
+	limit := voteTimeouts * heartbeatTimeout
+	return min(v.own, limit) + min(v.other, limit)
 }

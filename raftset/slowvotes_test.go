@@ -75,3 +75,12 @@ func TestProtocol49AnElectionWaitsForVotesOnSlowDisks(t *testing.T) {
 		}
 	}
 }
+
+func TestOneLongPauseDoesNotProlongElectionsWithoutLimit(t *testing.T) {
+	var v voteTimes
+	v.noteSave(time.Minute)
+	v.noteAnswer(time.Minute)
+	require.Equal(t, 8*time.Second, v.election(time.Second))
+	v.forget()
+	require.Zero(t, v.election(time.Second))
+}
