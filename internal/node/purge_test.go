@@ -34,6 +34,7 @@ func (n *Node) keepOfAcme(t testing.TB, general time.Duration, texts ...string) 
 }
 
 // purgesOfAcme returns the status of its purges. It changes the metadata, which wakes the controller.
+// The status comes from the state machine, which the map follows. So it then waits for the map.
 func (n *Node) purgesOfAcme(t testing.TB) retention.Status {
 	t.Helper()
 	tenant := n.acme(t)
@@ -41,7 +42,9 @@ func (n *Node) purgesOfAcme(t testing.TB) retention.Status {
 	testwait.Until(t, "a change of the metadata", func() error {
 		return n.meta.Client.SetOverrides(t.Context(), tenant.ID, []metasvc.Override{limit}, false)
 	})
-	return n.meta.Client.PurgeStatus(tenant.ID)
+	status := n.meta.Client.PurgeStatus(tenant.ID)
+	testwait.Until(t, "the map", func() error { return n.meta.Client.ConfirmMap(t.Context()) })
+	return status
 }
 
 // passGrace moves the clock by eight days, into a bucket that was planned ahead.
