@@ -38,9 +38,9 @@ const (
 	// maxQueueTime outlasts an election. With the default AppendTimeout, it stays below the 30 s after
 	// which Prometheus gives a request up.
 	maxQueueTime = 4 * time.Second
-	// processorBytes of requests keep a processor busy for about a tenth of a second. More of them at once
+	// processorBytes of requests keep a processor busy for about 40 ms. More of them at once
 	// only lengthen the queues of Go's scheduler and of Raft, which know no priorities.
-	processorBytes = 64 << 20
+	processorBytes = 24 << 20
 	// processorTime is for how long a request counts against the processors. One that takes longer most
 	// likely waits for a slow disk, a seal or a leader, and should not keep others out.
 	processorTime = 250 * time.Millisecond
