@@ -262,11 +262,8 @@ func (c *serveCommand) run(ctx context.Context, p process) error {
 		return c.runLocal(ctx, cfg, hangups, p)
 	}
 	limitMemory(cfg.MemoryBytes)
-	fitted := func() (config.Config, error) {
-		cfg, err := load()
-		return cfg.ShareMemory(memory.RuntimeLimit()), err
-	}
-	live := config.NewLive(cfg.ShareMemory(memory.RuntimeLimit()), fitted)
+	live := config.NewLive(cfg, load)
+	live.ShareMemory(memory.RuntimeLimit())
 	file, err := os.Stat(c.ConfigFile)
 	live.Watched = err == nil && file.Mode().IsRegular() // a pipe can be read only once
 	return serve(ctx, live, hangups, p)

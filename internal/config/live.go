@@ -34,6 +34,8 @@ type Live struct {
 
 	current atomic.Pointer[Config]
 	read    func() (Config, error)
+	// memoryLimit is the argument of ShareMemory, or 0.
+	memoryLimit int64
 
 	reloading sync.Mutex
 }
@@ -44,6 +46,14 @@ func NewLive(settings Config, read func() (Config, error)) *Live {
 	l := &Live{read: read}
 	l.current.Store(&settings)
 	return l
+}
+
+// ShareMemory fits the budgets of the current settings, and of all reloaded ones, into a limit
+// (bytes). Call it before the first use.
+func (l *Live) ShareMemory(limit int64) {
+	fitted := l.Current().ShareMemory(limit)
+	l.memoryLimit = limit
+	l.current.Store(&fitted)
 }
 
 // Current returns the current settings, which must not be changed.
@@ -59,18 +69,37 @@ func (l *Live) Saved() (Config, error) {
 
 // Pending returns the settings whose saved values are not in force, by what they wait for.
 func Pending(running, saved Config) (reload, restart []string) {
-	next, given, wanted := settings(&saved), running.GivenBuckets(), saved.GivenBuckets()
-	for i, s := range settings(&running) {
-		added := s.section() == "buckets" && given[s.name()] == "" && wanted[s.name()] != "" // the default need not be in force
-		switch {
-		case s.canonical() == next[i].canonical() && !added:
-		case s.isLive():
-			reload = append(reload, s.path)
-		default:
-			restart = append(restart, s.path)
-		}
+	needed := compare(running, saved)
+	for _, c := range needed.Changed {
+		reload = append(reload, c.Setting)
+	}
+	for _, c := range needed.Kept {
+		restart = append(restart, c.Setting)
 	}
 	return reload, restart
+}
+
+// compare returns what a reload of the saved settings does. It compares the values as they are
+// written. A budget that ShareMemory derives from other settings is no change of its own, and
+// neither is a comment or the order of a list.
+func compare(running, saved Config) (r Reload) {
+	running, saved = running.asWritten(), saved.asWritten()
+	next, given, wanted := settings(&saved), running.GivenBuckets(), saved.GivenBuckets()
+	for i, s := range settings(&running) {
+		change := Change{Setting: s.path, From: shown(s.value), To: shown(next[i].value)}
+		added := s.section() == "buckets" && given[s.name()] == "" && wanted[s.name()] != ""
+		switch {
+		case added: // the default need not be in force
+			change.From = "unset"
+			r.Kept = append(r.Kept, change)
+		case s.canonical() == next[i].canonical():
+		case s.isLive():
+			r.Changed = append(r.Changed, change)
+		default:
+			r.Kept = append(r.Kept, change)
+		}
+	}
+	return r
 }
 
 // Change is a setting whose value has changed.
@@ -125,22 +154,18 @@ func (l *Live) Reload(apply func(next *Config, changed []Change) error) (Reload,
 	if err != nil {
 		return Reload{}, err
 	}
-	next := newLoader()
-	*next.config = *l.Current()
-	var done Reload
-	for _, change := range Changes(*l.Current(), wanted) {
-		if !next.find(change.Setting).isLive() {
-			done.Kept = append(done.Kept, change)
-			continue
-		}
+	running, next := l.Current(), newLoader()
+	*next.config = running.asWritten()
+	done := compare(*running, wanted)
+	for _, change := range done.Changed {
 		next.set("reload", change.Setting, change.To)
-		done.Changed = append(done.Changed, change)
 	}
 	// The file is valid as a whole, but only a part of it becomes current.
 	next.checkTogether()
 	if len(next.errs) > 0 {
 		return Reload{}, errors.Join(next.errs...)
 	}
+	*next.config = next.config.reshareMemory(l.memoryLimit, running)
 	if apply != nil {
 		if err := apply(next.config, done.Changed); err != nil {
 			return Reload{}, err

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestAReloadChangesWhatCanChangeAndNamesTheRest(t *testing.T) {
@@ -80,5 +82,55 @@ func TestChangesShowNoPasswords(t *testing.T) {
 	changes := Changes(from, to)
 	if len(changes) != 1 || changes[0].To != "http://quorate:xxxxx@alertmanager:9093" {
 		t.Errorf("the changes are %+v", changes)
+	}
+}
+
+func TestAReloadComparesWrittenValues(t *testing.T) {
+	const alerting = "alerting:\n  alertmanagers: [{static_configs: [{targets: ['a:1']}]}]"
+	for name, c := range map[string]struct {
+		before, after   string
+		reload, restart []string
+	}{
+		"nothing":           {},
+		"a smaller cache":   {after: "query: {result_cache_bytes: 8MiB}", reload: []string{"query.result_cache_bytes"}},
+		"a removed budget":  {before: "query: {max_memory_bytes: 600MiB}", reload: []string{"query.max_memory_bytes"}},
+		"a larger request":  {after: "write: {max_decoded_bytes: 400MiB}", reload: []string{"write.max_decoded_bytes"}},
+		"the page cache":    {after: "storage: {page_cache_bytes: 300MiB}", restart: []string{"storage.page_cache_bytes"}},
+		"a larger memcache": {after: "flush: {max_memcache_bytes: 200MiB}", restart: []string{"flush.max_memcache_bytes"}},
+		"the memory":        {after: "memory_bytes: 2GiB", restart: []string{"memory_bytes"}},
+		"a written default": {after: "buckets: {retention: 30d}", restart: []string{"buckets.retention"}},
+		"a list's order":    {before: "cluster: {join: 'a:1,b:1'}", after: "cluster: {join: ['b:1', 'a:1']}"},
+		"a comment":         {before: alerting, after: alerting + " # on call"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			first, err := Load(write(t, c.before))
+			require.NoError(t, err)
+			saved, err := Load(write(t, c.after))
+			require.NoError(t, err)
+			l := NewLive(first, func() (Config, error) { return saved, nil })
+			l.ShareMemory(int64(GiB))
+			started := *l.Current()
+			reload, restart := Pending(started, saved)
+			require.Equal(t, c.reload, reload)
+			require.Equal(t, c.restart, restart)
+
+			done, err := l.Reload(nil)
+			require.NoError(t, err)
+			require.Len(t, done.Changed, len(c.reload))
+			require.Len(t, done.Kept, len(c.restart))
+			now := *l.Current()
+			reload, restart = Pending(now, saved)
+			require.Empty(t, reload)
+			require.Equal(t, c.restart, restart)
+
+			if len(c.reload) == 0 {
+				require.Equal(t, started, now)
+				return
+			}
+			restarted := saved.ShareMemory(int64(GiB))
+			require.Equal(t, []any{restarted.Write, restarted.Query}, []any{now.Write, now.Query})
+			require.Equal(t, []any{started.Flush, started.Storage}, []any{now.Flush, now.Storage})
+			require.True(t, now.MemcachesMayGrow())
+		})
 	}
 }

@@ -15,13 +15,23 @@ func (c Config) ShareMemory(limit int64) Config {
 	p := memory.NewPlan(limit, memory.Settings{
 		Budgets: c.budgets(), Defaults: defaults.budgets(), OneWrite: int64(c.Write.MaxDecodedBytes), OneMemcache: int64(c.Flush.MaxMemcacheBytes),
 	})
-	c.Write.MaxInFlightBytes = Bytes(p.Writes)
-	c.Query.MaxMemoryBytes = Bytes(p.Queries)
-	c.Query.MaxRemoteBytes = Bytes(p.RemoteReads)
-	c.Query.ResultCacheBytes = Bytes(p.ResultCache)
-	c.Flush.MaxTotalMemcacheBytes = Bytes(p.Memcaches)
-	c.Storage.PageCacheBytes = Bytes(p.PageCache)
+	c.setBudgets(p.Budgets)
 	c.lowered = p.Lowered
+	return c
+}
+
+// asWritten undoes ShareMemory.
+func (c Config) asWritten() Config {
+	c.setBudgets(c.budgets().Plus(c.lowered))
+	c.lowered = memory.Budgets{}
+	return c
+}
+
+// reshareMemory is ShareMemory for a reload. The budgets that need a restart stay as they are running.
+func (c Config) reshareMemory(limit int64, running *Config) Config {
+	c = c.ShareMemory(limit)
+	c.Flush.MaxTotalMemcacheBytes, c.lowered.Memcaches = running.Flush.MaxTotalMemcacheBytes, running.lowered.Memcaches
+	c.Storage.PageCacheBytes, c.lowered.PageCache = running.Storage.PageCacheBytes, running.lowered.PageCache
 	return c
 }
 
@@ -39,4 +49,13 @@ func (c *Config) budgets() memory.Budgets {
 		Memcaches:   int64(c.Flush.MaxTotalMemcacheBytes),
 		PageCache:   int64(c.Storage.PageCacheBytes),
 	}
+}
+
+func (c *Config) setBudgets(b memory.Budgets) {
+	c.Write.MaxInFlightBytes = Bytes(b.Writes)
+	c.Query.MaxMemoryBytes = Bytes(b.Queries)
+	c.Query.MaxRemoteBytes = Bytes(b.RemoteReads)
+	c.Query.ResultCacheBytes = Bytes(b.ResultCache)
+	c.Flush.MaxTotalMemcacheBytes = Bytes(b.Memcaches)
+	c.Storage.PageCacheBytes = Bytes(b.PageCache)
 }

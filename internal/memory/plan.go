@@ -78,6 +78,15 @@ func (b *Budgets) fields() []*int64 {
 	return []*int64{&b.Writes, &b.Queries, &b.RemoteReads, &b.ResultCache, &b.Memcaches, &b.PageCache}
 }
 
+// Plus returns the sum of each budget.
+func (b Budgets) Plus(other Budgets) Budgets {
+	added := other.fields()
+	for i, sum := range b.fields() {
+		*sum += *added[i]
+	}
+	return b
+}
+
 // Settings are what the configuration says about memory.
 type Settings struct {
 	Budgets, Defaults Budgets
