@@ -31,6 +31,9 @@ func serve(ctx context.Context, settings *config.Live, hangups <-chan os.Signal,
 	if memory.RuntimeLimit() == 0 {
 		logger.Warn("memory limit not set: the memory of this machine is unknown")
 	}
+	for _, warning := range settings.Current().Doubts() {
+		logger.Warn("setting may not be read as it is meant", "reason", warning)
+	}
 	for {
 		err := runNode(ctx, settings, hangups, p, logger, processors)
 		if !errors.Is(err, node.ErrRestart) || ctx.Err() != nil {

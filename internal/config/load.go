@@ -44,6 +44,7 @@ func LoadExpanded(path string, env Environment, overrides ...Override) (Config, 
 		l.override(o)
 	}
 	l.noteSpelled()
+	l.checkEmptyVariables()
 	l.defaultAccess()
 	l.checkRetentions()
 	l.checkTogether()
@@ -63,6 +64,7 @@ type loader struct {
 	origins map[string]string // by path, only for settings that were set
 	written map[string]string // the texts of those settings
 	env     Environment
+	empty   []emptyVariable
 	errs    []error
 }
 
@@ -115,7 +117,7 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 		case l.find(path) == nil:
 			l.fail(origin(file, key), path, l.unknown(section))
 		default:
-			if at, err := l.env.expandAll(item); err != nil {
+			if at, err := l.env.expandAll(item, l.noteEmptyVariable(file, path)); err != nil {
 				l.fail(origin(file, at), path, err)
 				continue
 			}
@@ -167,17 +169,6 @@ func scalars(node *yaml.Node) (elements []string, ok bool) {
 		elements = append(elements, element.Value)
 	}
 	return elements, node.Kind == yaml.SequenceNode
-}
-
-// override applies a flag. An empty flag may be an empty variable, so it must not clear a value of
-// the file, such as the archive. The zone is exempt: a pod gets an empty one on a machine without zones.
-func (l *loader) override(o Override) {
-	from, inFile := l.origins[o.Setting]
-	if inFile && strings.TrimSpace(o.Value) == "" && l.find(o.Setting).value.String() != "" && o.Setting != "cluster.zone" {
-		l.fail(o.Origin, o.Setting, fmt.Errorf("is empty, but %s has a value; remove the flag or that line", from))
-		return
-	}
-	l.set(o.Origin, o.Setting, o.Value)
 }
 
 func (l *loader) set(from, path, text string) {

@@ -21,17 +21,18 @@ var (
 )
 
 // expandAll replaces the variables in all values below a node, and returns the first invalid value.
+// It calls empty for each variable that is empty and has no default.
 // It works on parsed YAML, so comments need no variables, and a value cannot add settings.
-func (env Environment) expandAll(node *yaml.Node) (invalid *yaml.Node, err error) {
+func (env Environment) expandAll(node *yaml.Node, empty func(at *yaml.Node, name string)) (invalid *yaml.Node, err error) {
 	if env == nil {
 		return nil, nil
 	}
 	for _, child := range node.Content {
-		if invalid, err := env.expandAll(child); err != nil {
+		if invalid, err := env.expandAll(child, empty); err != nil {
 			return invalid, err
 		}
 	}
-	text, err := env.expand(node.Value)
+	text, err := env.expand(node.Value, func(name string) { empty(node, name) })
 	if err != nil {
 		return node, err
 	}
@@ -45,16 +46,16 @@ func (env Environment) expandAll(node *yaml.Node) (invalid *yaml.Node, err error
 }
 
 // expand replaces the variables in a text. The error does not quote the text, which may be a secret.
-func (env Environment) expand(text string) (_ string, err error) {
+func (env Environment) expand(text string, empty func(name string)) (_ string, err error) {
 	text = dollar.ReplaceAllStringFunc(text, func(written string) string {
-		value, invalid := env.valueOf(written)
+		value, invalid := env.valueOf(written, empty)
 		err = cmp.Or(err, invalid)
 		return value
 	})
 	return text, err
 }
 
-func (env Environment) valueOf(written string) (string, error) {
+func (env Environment) valueOf(written string, empty func(name string)) (string, error) {
 	if written == "$$" {
 		return "$", nil
 	}
@@ -70,8 +71,9 @@ func (env Environment) valueOf(written string) (string, error) {
 		return value, nil
 	case fallback != "":
 		return strings.TrimPrefix(fallback[1:], "-"), nil
-	case set: // Compose and Helm pass an unknown variable as empty, and an empty setting may turn authentication off
-		return "", fmt.Errorf("the variable %s is empty; give it a value, or write ${%[1]s:-} if it may be empty", name)
+	case set:
+		empty(name)
+		return value, nil
 	}
 	return "", fmt.Errorf("the variable %s is not set; set it, or write ${%[1]s:-default}", name)
 }

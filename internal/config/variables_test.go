@@ -1,7 +1,6 @@
 package config
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,29 +61,5 @@ func TestNoVariableIsMisread(t *testing.T) {
 	} {
 		_, err := LoadExpanded(write(t, content), testEnvironment)
 		require.ErrorContains(t, err, want, content)
-	}
-}
-
-func TestAnEmptyVariableIsAMissingValueOfEverySetting(t *testing.T) {
-	for _, s := range settings(new(Config)) {
-		for _, written := range []string{"${EMPTY}", `"${EMPTY}"`, "${BLANK}", "${EMPTY}:9240", "['${EMPTY}']", "{password: '${EMPTY}'}"} {
-			l := newLoader()
-			l.env = testEnvironment
-			require.NoError(t, l.readFile("quorate.yml", []byte(strings.Replace(s.path, ".", ":\n ", 1)+": "+written)))
-			require.Len(t, l.errs, 1, "%s: %s", s.path, written)
-			require.Regexp(t, s.path+`: the variable \w+ is empty`, l.errs[0].Error())
-		}
-	}
-}
-
-func TestAnEmptyFlagClearsNoValueOfTheFile(t *testing.T) {
-	file := write(t, "archive: {url: 'file:///archive'}\ncluster: {join: 'a:1', zone: a}\nrestore: {from: ''}")
-	for _, setting := range []string{"archive.url", "cluster.join"} {
-		_, err := Load(file, Override{Origin: "--" + setting, Setting: setting})
-		require.ErrorContains(t, err, "--"+setting+": is empty, but "+file)
-	}
-	for _, setting := range []string{"cluster.zone", "restore.from", "restore.before"} {
-		_, err := Load(file, Override{Origin: "--" + setting, Setting: setting})
-		require.NoError(t, err)
 	}
 }
