@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/common/model"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // labelsValue is a list of `name=value`. In a file it may also be a YAML mapping, as in Prometheus.
@@ -39,10 +41,14 @@ func checkLabels(list string) error {
 
 // labelList writes a YAML mapping in the form that ParseLabels reads.
 func labelList(mapping *yaml.Node) (string, error) {
+	entries, err := yamlfile.Entries(mapping)
+	if err != nil {
+		return "", err
+	}
 	var pairs []string
-	for i := 0; i+1 < len(mapping.Content); i += 2 {
-		name, value := mapping.Content[i].Value, mapping.Content[i+1]
-		if value.Kind != yaml.ScalarNode || value.ShortTag() == "!!null" || strings.ContainsAny(name, ",=") || strings.Contains(value.Value, ",") {
+	for _, e := range entries {
+		name, value := e.Name, e.Value
+		if value.Kind != yaml.ScalarNode || yamlfile.IsNull(value) || strings.ContainsAny(name, ",=") || strings.Contains(value.Value, ",") {
 			return "", fmt.Errorf("label %q wants one value, without commas", name)
 		}
 		pairs = append(pairs, name+"="+value.Value)

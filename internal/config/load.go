@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -8,7 +9,12 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
+
+// maxAliasBytes is how much text the aliases of the file may stand for.
+const maxAliasBytes = 1 << 20
 
 // Override is a setting given outside the file. It takes precedence over the file.
 type Override struct {
@@ -74,7 +80,7 @@ func newLoader() *loader {
 }
 
 func (l *loader) readFile(name string, content []byte) error {
-	document, err := Document(name, content)
+	document, err := yamlfile.Parse(name, content, maxAliasBytes)
 	if document != nil {
 		l.readSection(name, "", document)
 	}
@@ -84,30 +90,16 @@ func (l *loader) readFile(name string, content []byte) error {
 // readSection reads a mapping whose keys are settings or, at the top level (""),
 // settings and sections.
 func (l *loader) readSection(file, section string, node *yaml.Node) {
-	if node.Kind == yaml.ScalarNode && node.ShortTag() == "!!null" {
-		return // "http:" whose settings are all commented out
+	entries, invalid := yamlfile.EntriesBy(node, func(key string) string { return strings.ToLower(strings.ReplaceAll(key, "-", "_")) })
+	if invalid != nil {
+		l.fail(fmt.Sprintf("%s:%d", file, invalid.Line), cmp.Or(shownPath(section, invalid.Key), "the file"), errors.New(invalid.Reason))
 	}
-	where := section
-	if section == "" {
-		where = "the file"
-	}
-	if node.Kind != yaml.MappingNode {
-		l.fail(origin(file, node), where, errors.New("is not a list of `name: value` lines"))
-		return
-	}
-	seen := map[string]int{}
-	for i := 0; i+1 < len(node.Content); i += 2 {
-		key, item := node.Content[i], node.Content[i+1]
-		known := strings.ToLower(strings.ReplaceAll(key.Value, "-", "_"))
+	for _, e := range entries {
+		key, known, item := e.Key, e.Name, e.Value
 		path := known
 		if section != "" {
 			path = section + "." + path
 		}
-		if first, twice := seen[path]; twice {
-			l.fail(origin(file, key), path, fmt.Errorf("is set twice, first on line %d", first))
-			continue
-		}
-		seen[path] = key.Line
 		switch {
 		case section == "" && l.isSection(known):
 			l.readSection(file, known, item)
@@ -115,8 +107,9 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 			// There is only one way to write a setting, so that it cannot appear twice.
 			l.fail(origin(file, key), path, errors.New("is written with dots; write it under its section"))
 		case l.find(path) == nil:
-			l.fail(origin(file, key), path, l.unknown(section))
+			l.fail(origin(file, key), shownPath(section, known), l.unknown(section))
 		default:
+			item = yamlfile.Detach(item) // settings may share it, and its variables must be expanded once
 			if at, err := l.env.expandAll(item, l.noteEmptyVariable(file, path)); err != nil {
 				l.fail(origin(file, at), path, err)
 				continue
@@ -127,14 +120,21 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 	}
 }
 
+// shownPath returns the path of an invalid key for an error. Without a space after its colon, a key
+// includes its value, which may be a secret.
+func shownPath(section, key string) string {
+	if i := strings.IndexAny(key, ":= "); i >= 0 {
+		key = key[:i+1] + "…"
+	}
+	return strings.Trim(section+"."+key, ".")
+}
+
 func (l *loader) readValue(from, path string, node *yaml.Node) {
 	s := l.find(path)
 	_, isLabels := s.value.(labelsValue)
 	_, isSection := s.value.(sectionValue)
-	switch elements, isList := scalars(node); {
-	case node.Kind == yaml.AliasNode:
-		l.fail(from, path, errors.New("is an alias; write the value itself"))
-	case isSection && node.ShortTag() == "!!null": // all its lines are commented out
+	switch elements, isList := yamlfile.Scalars(node); {
+	case isSection && yamlfile.IsNull(node): // all its lines are commented out
 	case isSection:
 		if text, err := yaml.Marshal(node); err != nil {
 			l.fail(from, path, err)
@@ -151,24 +151,13 @@ func (l *loader) readValue(from, path string, node *yaml.Node) {
 		}
 	case node.Kind != yaml.ScalarNode:
 		l.fail(from, path, fmt.Errorf("wants one %s, not a list or a section", s.value.kind()))
-	case node.ShortTag() == "!!null":
+	case yamlfile.IsNull(node):
 		l.fail(from, path, fmt.Errorf("has no value; give it one (%s), or delete the line", s.value.rule()))
 	case s.isList(): // a block has a line for each element
 		l.set(from, path, strings.ReplaceAll(strings.TrimSuffix(node.Value, "\n"), "\n", ","))
 	default:
 		l.set(from, path, node.Value)
 	}
-}
-
-// scalars returns the elements of a list of scalar values.
-func scalars(node *yaml.Node) (elements []string, ok bool) {
-	for _, element := range node.Content {
-		if element.Kind != yaml.ScalarNode || element.ShortTag() == "!!null" {
-			return nil, false
-		}
-		elements = append(elements, element.Value)
-	}
-	return elements, node.Kind == yaml.SequenceNode
 }
 
 func (l *loader) set(from, path, text string) {

@@ -17,8 +17,8 @@ func TestAnErrorNamesFileLineSettingAndRule(t *testing.T) {
 		"a setting used as a section": {"data_dir:\n  x: 1", `:2: data_dir: wants one path, not a list or a section`},
 		"a section used as a setting": {"log: info", `:1: log: is not a list of`},
 		"a list as the file":          {"- a\n- b", `:1: the file: is not a list of`},
-		"a setting set twice":         {"data_dir: a\nnode_name: b\ndata_dir: c", `:3: data_dir: is set twice, first on line 1`},
-		"a section set twice":         {"log: {level: info}\nlog: {level: warn}", `:2: log: is set twice, first on line 1`},
+		"a setting set twice":         {"data_dir: a\nnode_name: b\ndata_dir: c", `:3: data_dir: the key is set twice, first on line 1`},
+		"a section set twice":         {"log: {level: info}\nlog: {level: warn}", `:2: log: the key is set twice, first on line 1`},
 		"a setting written with dots": {"query.timeout: 1m\nquery: {timeout: 3m}", `:1: query.timeout: is written with dots`},
 		"a setting without a value":   {"query:\n  timeout:\n", `:2: query.timeout: has no value; give it one (1s to 1h), or delete the line`},
 		"an empty text":               {`data_dir: ""`, `:1: data_dir: is empty`},
@@ -34,7 +34,8 @@ func TestAnErrorNamesFileLineSettingAndRule(t *testing.T) {
 		"a negative duration":         {"query: {timeout: -5s}", `:1: query.timeout: -5s is outside 1s to 1h`},
 		"a duration out of range":     {"flush: {max_age: 2d}", `:1: flush.max_age: 2d is outside 1s to 1d`},
 		"a word that is no choice":    {"log: {level: loud}", `:1: log.level: "loud" is none of debug, info, warn, error`},
-		"an alias":                    {"log: {level: &a info, format: *a}", `:1: log.format: is an alias`},
+		"an alias of a wrong value":   {"log: {level: &a info, format: *a}", `:1: log.format: "info" is none of`},
+		"two spellings of a setting":  {"data_dir: a\nData-Dir: b", `:2: data_dir: the key is set twice, first on line 1`},
 		"a bad node name":             {"node_name: aü", `:1: node_name: "aü" has the character 'ü' at offset 1`},
 		"a bad header name":           {"multi_tenancy: {header: 'X Y'}", `:1: multi_tenancy.header: "X Y" is not a valid HTTP header name`},
 		"an address without a port":   {"http: {listen: localhost}", `:1: http.listen: "localhost" is not host:port`},
@@ -53,7 +54,7 @@ func TestAnErrorNamesFileLineSettingAndRule(t *testing.T) {
 		"a no-break space":            {"log:\n\u00a0 level: info", `:2: has a no-break space`},
 		"one before a value":          {"log:\n  level:\u00a0info", `:2: has a no-break space`},
 		"two documents":               {"node_name: a\n---\nnode_name: b", `:2: a second YAML document`},
-		"a second broken document":    {"node_name: a\n---\n[", `: yaml: `},
+		"a second broken document":    {"node_name: a\n---\n[", `:3: did not find expected`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := write(t, c.file)

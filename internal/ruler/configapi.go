@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/metasvc"
@@ -292,7 +293,7 @@ func commented(text string) string {
 func forGrafana(group *yaml.Node) *yaml.Node {
 	list := sequence()
 	list.Content = elements(group, "rules")
-	if shared := field(group, "labels"); !isNull(shared) {
+	if shared := field(group, "labels"); !yamlfile.IsNull(shared) {
 		for i, rule := range list.Content {
 			all := mapping()
 			if own := field(rule, "labels"); own != nil {

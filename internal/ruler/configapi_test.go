@@ -77,7 +77,7 @@ func TestABrokenGroupDoesNotBreakTheList(t *testing.T) {
 	var list map[string][]rulefmt.RuleGroup
 	text := m.read(t, "", &list)
 	want := []rulefmt.RuleGroup{{Name: "g", Rules: []rulefmt.Rule{}}, {Name: "h", Rules: []rulefmt.Rule{{Record: "r", Expr: "up"}}}}
-	if !reflect.DeepEqual(list["n"], want) || !strings.Contains(text, "unknown anchor 'bakery'") || !strings.Contains(text, "labels: *bakery") {
+	if !reflect.DeepEqual(list["n"], want) || !strings.Contains(text, "unknown anchor") || !strings.Contains(text, "labels: *bakery") {
 		t.Errorf("the list is\n%s", text)
 	}
 	var group rulefmt.RuleGroup

@@ -4,14 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -23,32 +22,28 @@ type document struct {
 	tree *yaml.Node
 	// strict reads this document next. It rejects unknown fields, which Node.Decode would ignore.
 	strict *yaml.Decoder
+	// invalid is the first mapping with a repeated key or a bad merge key. It is an error only if
+	// the decoder fails too, since fields such as `status` are ignored.
+	invalid *yamlfile.Error
 }
 
 // eachDocument visits the documents of a text, except empty ones, as after a last `---`. The
 // visitor must decode each once, or fail.
 func eachDocument(text []byte, visit func(document) error) error {
-	stream := sequence()
-	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		tree := new(yaml.Node)
-		if err := decoder.Decode(tree); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return explain(text, locateSyntax(text, err))
-		}
-		stream.Content = append(stream.Content, tree)
-	}
-	if _, err := make(expansion).expand(stream); err != nil {
-		return err
+	trees, invalid := yamlfile.Documents(text, 2*metasvc.MaxRuleBytes) // an estimate, so the metadata judge what is close
+	if invalid != nil {
+		return explain(text, invalid)
 	}
 	strict := yaml.NewDecoder(bytes.NewReader(text))
 	strict.KnownFields(true)
-	for _, tree := range stream.Content {
+	for _, tree := range trees {
+		d := document{text: text, tree: tree, strict: strict}
+		d.expand(tree)
 		var err error
-		if isNull(tree.Content[0]) {
+		if yamlfile.IsNull(tree.Content[0]) {
 			err = strict.Decode(new(yaml.Node))
 		} else {
-			err = visit(document{text: text, tree: tree, strict: strict})
+			err = visit(d)
 		}
 		if err != nil {
 			return err
@@ -59,59 +54,35 @@ func eachDocument(text []byte, visit func(document) error) error {
 
 // decode decodes the document into a struct, and rejects unknown fields.
 func (d document) decode(into any) error {
-	if err := d.strict.Decode(into); err != nil {
+	switch err := d.strict.Decode(into); {
+	case err == nil:
+		return nil
+	case d.invalid != nil && d.invalid.Key == "": // the decoder names a repeated key with its line
+		return explain(d.text, d.invalid)
+	default:
 		return cmp.Or(checkDurations(d.tree.Content[0]), explain(d.text, err))
 	}
-	return nil
 }
 
-// expansion has the size of each anchored node that is expanded, in bytes.
-type expansion map[*yaml.Node]int
-
-// expand replaces the aliases below a node by what they stand for. It returns about how many
-// bytes the node takes as text, because a few aliases can stand for gigabytes.
-func (e expansion) expand(n *yaml.Node) (int, error) {
-	if n.Kind == yaml.AliasNode {
-		size, done := e[n.Alias]
-		if !done {
-			return 0, fmt.Errorf("line %d: anchor %q contains itself", n.Line, n.Value)
-		}
-		return size, nil
-	}
-	total := 1 + len(n.Value) + len(n.HeadComment) + len(n.LineComment) + len(n.FootComment)
+// expand replaces the aliases and merge keys below a node by what they stand for.
+func (d *document) expand(n *yaml.Node) {
 	for i, child := range n.Content {
-		size, err := e.expand(child)
-		if err != nil {
-			return 0, err
-		}
-		if total += size; total > 2*metasvc.MaxRuleBytes { // an estimate, so the metadata judge what is close
-			return 0, fmt.Errorf("line %d: with its aliases written out, the text is over the limit of %d bytes", child.Line, metasvc.MaxRuleBytes)
-		}
-		if child.Kind == yaml.AliasNode {
-			n.Content[i] = child.Alias
-		}
+		d.expand(child)
+		n.Content[i] = yamlfile.Resolve(child) // an anchor comes before its aliases, so it is expanded
 	}
-	if n.Anchor != "" {
-		n.Anchor, e[n] = "", total
-	}
-	resolveMerge(n)
+	n.Anchor = ""
 	chooseStyle(n)
-	return total, nil
-}
-
-// resolveMerge replaces the merge key of a mapping (`<<`) by the fields that it stands for.
-func resolveMerge(n *yaml.Node) {
-	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
-		if n.Content[i].ShortTag() != "!!merge" {
-			continue
-		}
-		sources := n.Content[i+1 : i+2]
-		if sources[0].Kind == yaml.SequenceNode {
-			sources = sources[0].Content
-		}
-		n.Content = slices.Concat(n.Content[:i], n.Content[i+2:])
-		inherit(n, sources...)
+	if n.Kind != yaml.MappingNode {
 		return
+	}
+	entries, err := yamlfile.Entries(n)
+	if err != nil {
+		d.invalid = cmp.Or(d.invalid, err)
+		return
+	}
+	n.Content = nil
+	for _, e := range entries {
+		n.Content = append(n.Content, e.Key, e.Value)
 	}
 }
 
@@ -148,10 +119,8 @@ func elements(n *yaml.Node, name string) []*yaml.Node {
 	if list == nil || list.Kind != yaml.SequenceNode {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(list.Content), isNull)
+	return slices.DeleteFunc(slices.Clone(list.Content), yamlfile.IsNull)
 }
-
-func isNull(n *yaml.Node) bool { return n == nil || n.ShortTag() == "!!null" }
 
 // chooseStyle avoids the styles in which the YAML library changes a scalar: it adds line breaks
 // to folded text, gives a block that begins with white space the wrong indentation, and writes
@@ -159,7 +128,7 @@ func isNull(n *yaml.Node) bool { return n == nil || n.ShortTag() == "!!null" }
 func chooseStyle(n *yaml.Node) {
 	switch {
 	case n.Kind != yaml.ScalarNode:
-	case isNull(n):
+	case yamlfile.IsNull(n):
 		n.Value, n.Style = "null", 0
 	case strings.TrimLeftFunc(n.Value, unicode.IsSpace) != n.Value:
 		n.Style = n.Style&yaml.TaggedStyle | yaml.DoubleQuotedStyle
@@ -193,7 +162,7 @@ func encodeExactly(tree *yaml.Node) ([]byte, bool) {
 }
 
 func sameData(a, b *yaml.Node) bool {
-	return a.Kind == b.Kind && a.Value == b.Value && isNull(a) == isNull(b) && slices.EqualFunc(a.Content, b.Content, sameData)
+	return a.Kind == b.Kind && a.Value == b.Value && yamlfile.IsNull(a) == yamlfile.IsNull(b) && slices.EqualFunc(a.Content, b.Content, sameData)
 }
 
 // bare returns a copy of a tree without comments, in which all strings are in double quotes.

@@ -35,7 +35,7 @@ func TestAFailingGroupSaysWhy(t *testing.T) {
 		text  string
 		fault func(*world)
 	}{
-		"unknown anchor 'bakery'":     {brokenText, func(*world) {}},
+		"unknown anchor":              {brokenText, func(*world) {}},
 		"too many samples":            {fault: func(w *world) { w.query = failing }},
 		"alerts cannot be restored":   {fault: func(w *world) { w.breakDown(true) }},
 		"no contact to the metadata ": {fault: func(w *world) { w.lost.Store(true) }},

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // object is a PrometheusRule, as people write it and as kubectl prints it.
@@ -58,7 +60,7 @@ func (d document) objects() ([]section, error) {
 	var sections []section
 	for i, o := range list.Items {
 		spec := field(trees[i], "spec")
-		if o.Metadata.Name == "" || isNull(spec) {
+		if o.Metadata.Name == "" || yamlfile.IsNull(spec) {
 			return nil, fmt.Errorf("line %d: a PrometheusRule needs `metadata.name` and `spec`", trees[i].Line)
 		}
 		if err := attachTrees(o.Spec.Groups, spec); err != nil {

@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // vmalertGroup has the fields that vmalert adds to a group (its config.Group, and the VMRule of
@@ -57,7 +59,7 @@ func (g ruleGroup) checkVmalert() error {
 // vmalertAdvice says what to do about a group's field. It is empty if the field is acceptable.
 func vmalertAdvice(name string, value *yaml.Node) string {
 	switch {
-	case isNull(value), value.Value == "" && len(value.Content) == 0:
+	case yamlfile.IsNull(value), value.Value == "" && len(value.Content) == 0:
 	case name == "type" && value.Value != "prometheus":
 		return "expressions must be PromQL, which is the type prometheus"
 	case name == "params" && field(value, "nocache") != nil && len(value.Content) == 2: // the cache changes no result

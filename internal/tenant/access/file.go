@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/timetext"
-	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -58,11 +58,10 @@ func ReadFile(path string, multiTenancy bool) (File, error) {
 	return fileParser{path, multiTenancy}.parse(content)
 }
 
-var (
-	// quotedAnchor is the only part of its input that the YAML parser quotes in an error.
-	quotedAnchor = regexp.MustCompile(`anchor '.*'`)
-	tokenName    = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}$`, metasvc.MaxNameBytes))
-)
+// maxAliasBytes is how much text the aliases of a file may stand for.
+const maxAliasBytes = 64 << 20
+
+var tokenName = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}$`, metasvc.MaxNameBytes))
 
 // fileParser parses the tokens file at a path.
 type fileParser struct {
@@ -71,21 +70,19 @@ type fileParser struct {
 }
 
 func (p fileParser) parse(content []byte) (File, error) {
-	root, err := config.Document(p.path, content)
+	root, err := yamlfile.Parse(p.path, content, maxAliasBytes)
 	if err != nil {
-		return File{}, errors.New(quotedAnchor.ReplaceAllString(err.Error(), "anchor"))
+		return File{}, err
 	}
-	var sections []entry
-	if root != nil {
-		if sections, err = p.entries(root, "tokens"); err != nil {
-			return File{}, err
-		}
+	sections, err := p.entries(root, "tokens")
+	if err != nil {
+		return File{}, err
 	}
 	// A failed template or a full disk leaves an empty file. Senders would drop samples after a 401.
-	if len(sections) == 0 || isNull(sections[0].value) {
+	if len(sections) == 0 || yamlfile.IsNull(sections[0].Value) {
 		return File{}, fmt.Errorf("%s: the file has no tokens; to revoke them all, write `tokens: {}`", p.path)
 	}
-	entries, err := p.entries(sections[0].value)
+	entries, err := p.entries(sections[0].Value)
 	if err != nil {
 		return File{}, err
 	}
@@ -96,7 +93,7 @@ func (p fileParser) parse(content []byte) (File, error) {
 			return File{}, err
 		}
 		if file.tokens[token.Hash] != nil {
-			return File{}, p.errorAt(e.key, "an earlier token has the same secret")
+			return File{}, p.errorAt(e.Key, "an earlier token has the same secret")
 		}
 		file.tokens[token.Hash] = token
 	}
@@ -116,27 +113,27 @@ func digestOf(tokens []*FileToken) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func (p fileParser) token(e entry) (*FileToken, error) {
+func (p fileParser) token(e yamlfile.Entry) (*FileToken, error) {
 	t := new(FileToken)
-	if t.Name = e.key.Value; !tokenName.MatchString(t.Name) || strings.Contains(t.Name, SecretPrefix) {
-		return nil, p.errorAt(e.key, "a token's name must be 1 to %d letters, digits, '_', '-' and '.', without %s", metasvc.MaxNameBytes, SecretPrefix)
+	if t.Name = e.Name; !tokenName.MatchString(t.Name) || strings.Contains(t.Name, SecretPrefix) {
+		return nil, p.errorAt(e.Key, "a token's name must be 1 to %d letters, digits, '_', '-' and '.', without %s", metasvc.MaxNameBytes, SecretPrefix)
 	}
-	fields, err := p.entries(e.value, "secret", "secret_file", "scopes", "tenants", "all_tenants", "selectors", "expires")
+	fields, err := p.entries(e.Value, "secret", "secret_file", "scopes", "tenants", "all_tenants", "selectors", "expires")
 	if err != nil {
 		return nil, err
 	}
 	for _, field := range fields {
-		if err := p.set(t, field.key.Value, field.value); err != nil {
-			return nil, p.errorAt(field.key, "%s: %w", field.key.Value, err)
+		if err := p.set(t, field.Name, field.Value); err != nil {
+			return nil, p.errorAt(field.Key, "%s: %w", field.Name, err)
 		}
 	}
 	switch {
 	case t.Hash == metasvc.TokenHash{}:
-		return nil, p.errorAt(e.key, "the token needs secret or secret_file")
+		return nil, p.errorAt(e.Key, "the token needs secret or secret_file")
 	case t.Scopes == 0:
-		return nil, p.errorAt(e.key, "the token needs scopes")
+		return nil, p.errorAt(e.Key, "the token needs scopes")
 	case t.AllTenants == (len(t.TenantNames) > 0):
-		return nil, p.errorAt(e.key, "the token needs either tenants or `all_tenants: true`")
+		return nil, p.errorAt(e.Key, "the token needs either tenants or `all_tenants: true`")
 	}
 	return t, nil
 }
@@ -144,7 +141,7 @@ func (p fileParser) token(e entry) (*FileToken, error) {
 // set sets one field of a token.
 func (p fileParser) set(t *FileToken, key string, value *yaml.Node) (err error) {
 	switch {
-	case isNull(value):
+	case yamlfile.IsNull(value):
 		return errors.New("has no value")
 	case key == "scopes":
 		t.Scopes, err = parseScopes(value)
@@ -183,7 +180,7 @@ func (p fileParser) secret(key, text string) (string, error) {
 // parseScopes takes a list, or a text such as "read,write".
 func parseScopes(value *yaml.Node) (metasvc.Scopes, error) {
 	text := value.Value
-	if names, ok := scalars(value); ok {
+	if names, ok := yamlfile.Scalars(value); ok {
 		text = strings.Join(names, ",")
 	}
 	scopes, err := metasvc.ParseScopes(text)
@@ -194,7 +191,7 @@ func parseScopes(value *yaml.Node) (metasvc.Scopes, error) {
 }
 
 func (p fileParser) tenants(value *yaml.Node) ([]string, error) {
-	names, ok := scalars(value)
+	names, ok := yamlfile.Scalars(value)
 	if !ok {
 		return nil, errors.New("must be a list of names, such as [team-a, team-b]")
 	}
@@ -214,7 +211,7 @@ func (p fileParser) tenants(value *yaml.Node) ([]string, error) {
 
 // parseSelectors rejects an empty list, because a failed template must not widen a token.
 func parseSelectors(value *yaml.Node) ([]string, error) {
-	texts, ok := scalars(value)
+	texts, ok := yamlfile.Scalars(value)
 	if !ok || len(texts) == 0 || len(texts) > clusterstate.MaxTokenSelectors {
 		return nil, fmt.Errorf(`must be a list of 1 to %d selectors in quotes, such as ['{namespace="shop"}']`, clusterstate.MaxTokenSelectors)
 	}
@@ -240,49 +237,13 @@ func parseExpiry(text string) (int64, error) {
 	return ms, nil
 }
 
-// entry is a key of a mapping with its value.
-type entry struct{ key, value *yaml.Node }
-
-// entries returns the entries of a mapping. If keys are given, it may have no others.
-func (p fileParser) entries(mapping *yaml.Node, keys ...string) ([]entry, error) {
-	if mapping.Kind != yaml.MappingNode {
-		return nil, p.errorAt(mapping, "expected `key: value` lines, as in `tokens: {NAME: {secret: …, scopes: [read], all_tenants: true}}`")
-	}
-	var entries []entry
-	lines := make(map[string]int)
-	for pair := range slices.Chunk(mapping.Content, 2) {
-		key := resolved(pair[0])
-		if len(keys) > 0 && !slices.Contains(keys, key.Value) {
-			return nil, p.errorAt(key, "unknown key in column %d; known here: %s", key.Column, strings.Join(keys, ", "))
-		}
-		if first, twice := lines[key.Value]; twice {
-			return nil, p.errorAt(key, "the key is set twice, first on line %d", first)
-		}
-		lines[key.Value] = key.Line
-		entries = append(entries, entry{key, resolved(pair[1])})
+func (p fileParser) entries(mapping *yaml.Node, known ...string) ([]yamlfile.Entry, error) {
+	entries, err := yamlfile.Entries(mapping, known...)
+	if err != nil {
+		return nil, err.In(p.path)
 	}
 	return entries, nil
 }
-
-// scalars returns the elements of a list as they are written, so that 007 stays 007.
-func scalars(list *yaml.Node) (texts []string, ok bool) {
-	for _, element := range list.Content {
-		if element = resolved(element); element.Kind != yaml.ScalarNode || isNull(element) {
-			return nil, false
-		}
-		texts = append(texts, element.Value)
-	}
-	return texts, list.Kind == yaml.SequenceNode
-}
-
-func resolved(node *yaml.Node) *yaml.Node {
-	if node.Kind == yaml.AliasNode {
-		return node.Alias
-	}
-	return node
-}
-
-func isNull(node *yaml.Node) bool { return node.ShortTag() == "!!null" }
 
 func (p fileParser) errorAt(node *yaml.Node, format string, args ...any) error {
 	return fmt.Errorf("%s:%d: %w", p.path, node.Line, fmt.Errorf(format, args...))

@@ -1,12 +1,14 @@
 package limits
 
 import (
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // decodeEntries reads a limit that is a list of at most maxEntries sections.
@@ -30,14 +32,20 @@ func decodeEntries[E any](list *yaml.Node, maxEntries int, decode func(*E, *yaml
 
 // decodeSection rejects unknown keys. With a misspelt one, an entry would apply to more than it should.
 func decodeSection(section *yaml.Node, to any, keys ...string) error {
-	var values map[string]yaml.Node
-	if err := section.Decode(&values); err != nil {
+	if err := checkKeys(section, keys); err != nil {
 		return err
 	}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !slices.Contains(keys, key) {
-			return fmt.Errorf("%q is not a key; known are %s", key, strings.Join(keys, ", "))
-		}
-	}
 	return section.Decode(to)
+}
+
+// checkKeys names no line, because the section may be of the recorded JSON.
+func checkKeys(section *yaml.Node, known []string) error {
+	switch _, err := yamlfile.Entries(section, known...); {
+	case err == nil:
+		return nil
+	case err.Key != "" && !slices.Contains(known, err.Key):
+		return fmt.Errorf("%q is not a key; known are %s", err.Key, strings.Join(known, ", "))
+	default:
+		return errors.New(err.Reason)
+	}
 }

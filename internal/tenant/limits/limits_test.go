@@ -46,8 +46,8 @@ func TestValuesAreCheckedByTheirLimit(t *testing.T) {
 		{"metric_relabel_configs", "[&a {target_label: v, replacement: 2026-01-02}, {<<: *a, regex: True}]",
 			`[{"replacement":"2026-01-02","target_label":"v"},{"regex":"True","replacement":"2026-01-02","target_label":"v"}]`, ""},
 		{"metric_relabel_configs", "[{action: hashmod, target_label: a, modulus: 4}]", `[{"action":"hashmod","modulus":4,"target_label":"a"}]`, ""},
-		{"metric_relabel_configs", "[{sourceLabels: [a], action: keep}]", "", `rule 1: "sourceLabels" is not a key of a rule; known are source_labels,`},
-		{"metric_relabel_configs", "&a [*a]", "", "is not valid YAML"},
+		{"metric_relabel_configs", "[{sourceLabels: [a], action: keep}]", "", `rule 1: "sourceLabels" is not a key; known are source_labels,`},
+		{"metric_relabel_configs", "&a [*a]", "", "an anchor contains itself"},
 		{"max_global_series_per_user", "1.5e+06", "1500000", ""}, // as Helm writes it
 		{"max_global_series_per_user", `"1500000"`, "1500000", ""},
 		{"drop_labels", "[a b]", "", `"a b" is read as the name of one label`},

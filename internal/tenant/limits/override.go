@@ -15,7 +15,11 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
+
+// maxAliasBytes is how much text the aliases of a value may stand for.
+const maxAliasBytes = 8 << 20
 
 // Override is the value of one limit, as JSON. An empty value means that there is none.
 type Override struct{ Name, Value string }
@@ -31,10 +35,13 @@ func Parse(name, value string) (Override, error) {
 		}
 		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %q is not valid YAML: %w; write %s", name, value, err, kindOf(known.field(new(Limits))))
 	}
+	if err := yamlfile.CheckAliases(&document, maxAliasBytes); err != nil {
+		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %w", name, err)
+	}
 	return Encode(name, document.Content[0])
 }
 
-// Encode is Parse for a value in a document. Null removes the override.
+// Encode is Parse for a value of a document from package yamlfile. Null removes the override.
 func Encode(name string, value *yaml.Node) (Override, error) {
 	known := find(name)
 	if known == nil {

@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/relabel"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // ambiguousNumber matches numbers that YAML reads in another way than people may mean them: 0100
@@ -21,11 +21,9 @@ var ambiguousNumber = regexp.MustCompile(`^(0[0-9]+|[1-9][0-9]{0,2}\.[0-9]{2}0)$
 
 // jsonOf converts the value of a field as a user has written it. It returns "" for no value.
 func jsonOf(field any, node *yaml.Node) (string, error) {
-	if node.Kind == yaml.AliasNode {
-		node = node.Alias
-	}
+	node = yamlfile.Resolve(node)
 	var value any
-	err := node.Decode(&value) // which also finds an anchor that contains itself
+	err := node.Decode(&value)
 	if err != nil {
 		return "", fmt.Errorf("is not valid YAML: %w", err)
 	}
@@ -36,7 +34,7 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 	case *int, *float64:
 		value, err = numberOf(value, node.Value)
 	case *[]*relabel.Config:
-		value, err = verbatim{node}, cmp.Or(checkRuleKeys(value), checkTexts(node, false))
+		value, err = verbatim{node}, cmp.Or(checkRuleKeys(node), checkTexts(node, false))
 	case *LabelSets, *BlockedQueries:
 		value, err = verbatim{node}, checkTexts(node, false)
 	case *string, *[]string:
@@ -70,9 +68,7 @@ func numberOf(value any, written string) (any, error) {
 // checkTexts refuses texts without quotes that would match nothing by mistake. names means that
 // they are names of labels.
 func checkTexts(node *yaml.Node, names bool) error {
-	if node.Kind == yaml.AliasNode {
-		node = node.Alias
-	}
+	node = yamlfile.Resolve(node)
 	for i, child := range node.Content {
 		sources := node.Kind == yaml.MappingNode && i%2 == 1 && node.Content[i-1].Value == "source_labels"
 		if err := checkTexts(child, names || sources); err != nil {
@@ -120,20 +116,19 @@ func (v verbatim) MarshalJSON() ([]byte, error) {
 
 // checkRuleKeys refuses keys that relabelling would ignore. A rule with sourceLabels for
 // source_labels may drop every series.
-func checkRuleKeys(rules any) error {
+func checkRuleKeys(rules *yaml.Node) error {
 	var known []string
 	for field := range reflect.TypeFor[relabel.Config]().Fields() {
 		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); key != "-" {
 			known = append(known, key)
 		}
 	}
-	list, _ := rules.([]any) // set refuses other shapes
-	for i, rule := range list {
-		values, _ := rule.(map[string]any)
-		for _, key := range slices.Sorted(maps.Keys(values)) {
-			if !slices.Contains(known, key) {
-				return fmt.Errorf("rule %d: %q is not a key of a rule; known are %s", i+1, key, strings.Join(known, ", "))
-			}
+	for i, rule := range rules.Content {
+		if rules.Kind != yaml.SequenceNode || yamlfile.Resolve(rule).Kind != yaml.MappingNode {
+			continue // set rejects other shapes
+		}
+		if err := checkKeys(rule, known); err != nil {
+			return fmt.Errorf("rule %d: %w", i+1, err)
 		}
 	}
 	return nil

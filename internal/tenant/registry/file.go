@@ -12,13 +12,16 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
 )
 
 // maxFileBytes is the maximum size of a file, enough for 10,000 tenants.
 const maxFileBytes = 8 << 20
+
+// maxAliasBytes is how much text the aliases of a file may stand for: 13 KB for each of 10,000 tenants.
+const maxAliasBytes = 128 << 20
 
 // File is the intended state of tenants, policies and limits. What it does not name stays
 // as it is.
@@ -76,7 +79,7 @@ func ReadFile(path string) (File, error) {
 // ParseFile reads the content of the file with a name. The error joins those of all invalid
 // values, each with the file, the line, the key and its rule. It is of kind Invalid.
 func ParseFile(name string, content []byte) (File, error) {
-	root, err := config.Document(name, content)
+	root, err := yamlfile.Parse(name, content, maxAliasBytes)
 	if err != nil {
 		return File{}, quorate.Errorf(quorate.Invalid, "%w", err)
 	}
@@ -84,7 +87,7 @@ func ParseFile(name string, content []byte) (File, error) {
 	if root == nil {
 		return f, nil
 	}
-	p := parser{name: name, keys: make(map[string]int)}
+	p := parser{name: name, ignored: make(map[string]bool)}
 	sections := p.section("", root)
 	for key, node := range sorted(sections) {
 		switch {
@@ -115,8 +118,7 @@ func ParseFile(name string, content []byte) (File, error) {
 	if len(p.errs) > 0 {
 		return File{}, quorate.Errorf(quorate.Invalid, "%w", errors.Join(p.errs...))
 	}
-	slices.Sort(p.ignored)
-	f.Ignored = slices.Compact(p.ignored)
+	f.Ignored = slices.Sorted(maps.Keys(p.ignored))
 	return f, nil
 }
 

@@ -54,7 +54,7 @@ func TestAWrongStructureIsExplainedWithoutGo(t *testing.T) {
 		"tenants:\n  a: year":                                    "t.yaml:2: tenants.a: is not a list of `name: value` lines",
 		"tenants:\n  a: {polcy: year}":                           "t.yaml:2: tenants.a.polcy: is not a key of this section; known are policy, retention, limits",
 		"tenants:\n  a: {policy: {b: c}}":                        "t.yaml:2: tenants.a.policy: is a list or a section, and must be one value",
-		"tenants:\n  a: {}\n  b: {}\n  a: {}":                    `t.yaml:4: tenants: "a" is there twice, first on line 2`,
+		"tenants:\n  a: {}\n  b: {}\n  a: {}":                    `t.yaml:4: tenants.a: the key is set twice, first on line 2`,
 		"tenants: {[a]: {}}":                                     "t.yaml:1: tenants: has a key that is a list or a section",
 		"overrides: {a: {<<: 5}}":                                "t.yaml:1: overrides.a: ",
 		"overrides: {a: {ingestion_rat: 5}}":                     `t.yaml:1: overrides.a: "ingestion_rat" is not a limit; did you mean ingestion_rate?`,
@@ -73,7 +73,7 @@ func TestAWrongStructureIsExplainedWithoutGo(t *testing.T) {
 		"tenants: {}\n\x1a":                                      "t.yaml:2: has a control character",
 		"tenants: {}\n\ufefflimits: {}":                          "t.yaml:2: has an invisible character",
 		"```yaml\ntenants: {}\n```":                              "t.yaml:1: is a code fence",
-		"tenants: {a: {":                                         "t.yaml: yaml: line 1: ",
+		"tenants: {a: {":                                         "t.yaml:1: did not find expected",
 	} {
 		_, err := ParseFile("t.yaml", []byte(content))
 		if err == nil || !strings.HasPrefix(err.Error(), want) || ofGo.MatchString(err.Error()) {

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
@@ -94,10 +95,7 @@ var errNoFilterList = errors.New(`must be a list of texts in single quotes, as i
 // filters reads a list of retention filters. An empty list is not nil, because it removes all. A key
 // without a value is, because the file may have been cut short there.
 func (p *parser) filters(at string, node *yaml.Node) []Filter {
-	if node.Kind == yaml.AliasNode {
-		node = node.Alias
-	}
-	if isNull(node) {
+	if yamlfile.IsNull(node) {
 		return nil
 	}
 	if node.Kind != yaml.SequenceNode || slices.ContainsFunc(node.Content, func(item *yaml.Node) bool { return len(item.Content) > 0 }) {
