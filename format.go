@@ -55,6 +55,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 15, Entry: 2, Shard: 3, Block: 2}
 	case 13:
 		return Versions{Metadata: 16, Entry: 2, Shard: 3, Block: 2}
+	case 14:
+		return Versions{Metadata: 17, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

@@ -21,10 +21,19 @@ func (c *Client) CreatePolicy(ctx context.Context, spec PolicySpec) (quorate.Pol
 // map has the change. The error is of kind Invalid if a field breaks the rules,
 // NotFound if the policy does not exist, and otherwise Unavailable.
 func (c *Client) AlterPolicy(ctx context.Context, policy quorate.PolicyID, spec PolicySpec) error {
-	altered, err := replication.Propose[PolicyResult](ctx, c.cfg.Leader, c.format(), AlterPolicy{ID: policy, Policy: spec})
+	return c.alterPolicy(ctx, AlterPolicy{ID: policy, Policy: spec})
+}
+
+// AlterPolicyByFile is AlterPolicy for a change that a file asks for. A shorter retention is then unconfirmed.
+func (c *Client) AlterPolicyByFile(ctx context.Context, policy quorate.PolicyID, spec PolicySpec) error {
+	return c.alterPolicy(ctx, AlterPolicy{ID: policy, Policy: spec, Unconfirmed: true})
+}
+
+func (c *Client) alterPolicy(ctx context.Context, change AlterPolicy) error {
+	altered, err := replication.Propose[PolicyResult](ctx, c.cfg.Leader, c.format(), change)
 	if err := c.awaitProposal(ctx, altered.Index, err); err != nil {
 		return err
 	}
-	c.logger.Info("policy altered", "policy_id", policy, "policy", spec.Name)
+	c.logger.Info("policy altered", "policy_id", change.ID, "policy", change.Policy.Name)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/replication"
 )
 
 // SetTenantRetention limits the age of a tenant's samples to less than its policy's
@@ -24,6 +25,11 @@ func (c *Client) SetTenantRetention(ctx context.Context, tenant quorate.TenantID
 // either as it is. It returns the errors of SetTenantRetention. Filters need format 13.
 func (c *Client) SetRetention(ctx context.Context, tenant quorate.TenantID, general *time.Duration, filters *[]retention.Filter) error {
 	return c.setRetention(ctx, clusterstate.SetRetention{Tenant: tenant, Retention: general, Filters: filters})
+}
+
+// ShortenRetentionByFile is SetRetention for a change that a file asks for, and that may hide series. It is unconfirmed.
+func (c *Client) ShortenRetentionByFile(ctx context.Context, tenant quorate.TenantID, general *time.Duration, filters *[]retention.Filter) error {
+	return c.setRetention(ctx, clusterstate.SetRetention{Tenant: tenant, Retention: general, Filters: filters, Unconfirmed: true})
 }
 
 // SwapRetention is SetRetention for a caller that has edited the filters was. If the tenant has
@@ -41,7 +47,7 @@ func (c *Client) setRetention(ctx context.Context, change clusterstate.SetRetent
 		if _, err := retention.ParseFilters(retention.Texts(*filters)); err != nil { // Apply parses no selector
 			return err
 		}
-	} else if general != nil {
+	} else if general != nil && c.format() < clusterstate.GraceFormat {
 		// This command works in every format, but only for a tenant without a grace.
 		err := c.changeTenant(ctx, SetTenantRetention{Tenant: tenant, Retention: *general})
 		if refused := (*Refusal)(nil); !errors.As(err, &refused) || refused.Reason != ReasonConflict {
@@ -52,9 +58,39 @@ func (c *Client) setRetention(ctx context.Context, change clusterstate.SetRetent
 }
 
 // EndGrace lets purges and drops remove what is hidden of a tenant now. The error is of kind Invalid if
-// the tenant never had retention filters.
+// the tenant has no grace.
 func (c *Client) EndGrace(ctx context.Context, tenant quorate.TenantID) error {
 	return c.changeTenant(ctx, clusterstate.EndGrace{Tenant: tenant})
+}
+
+// EndPolicyGrace lets drops remove the buckets that are past a policy's shortened retention. It needs
+// format 14. It is rejected if the policy has another retention by now.
+func (c *Client) EndPolicyGrace(ctx context.Context, p *Policy) error {
+	ended, err := replication.Propose[PolicyResult](ctx, c.cfg.Leader, c.format(), clusterstate.EndPolicyGrace{Policy: p.ID, Retention: p.Retention})
+	return c.awaitProposal(ctx, ended.Index, err)
+}
+
+// ConfirmRetention confirms what files have made of the retention of a tenant, or else of a policy. It needs format 14.
+func (c *Client) ConfirmRetention(ctx context.Context, tenant quorate.TenantID, policy quorate.PolicyID) error {
+	confirmed, err := replication.Propose[IntentResult](ctx, c.cfg.Leader, c.format(), clusterstate.ConfirmRetention{Tenant: tenant, Policy: policy})
+	return c.awaitProposal(ctx, confirmed.Index, err)
+}
+
+// NoteFileSettings records which settings came from the tenants file. It needs format 14.
+func (c *Client) NoteFileSettings(ctx context.Context, changes []clusterstate.FileSettings) error {
+	noted, err := replication.Propose[IntentResult](ctx, c.cfg.Leader, c.format(), clusterstate.NoteFileSettings{Changes: changes})
+	return c.awaitProposal(ctx, noted.Index, err)
+}
+
+// KeptFor returns for how long the buckets of each policy stay on the disks; see clusterstate.State.KeptFor.
+func (c *Client) KeptFor() map[quorate.PolicyID]time.Duration {
+	kept := make(map[quorate.PolicyID]time.Duration)
+	c.machine.Read(func(s *clusterstate.State) {
+		for id, p := range s.Policies {
+			kept[id] = s.KeptFor(p, c.cfg.Now().UnixMilli())
+		}
+	})
+	return kept
 }
 
 // Holders returns the buckets that retention filters or their grace keep beyond their policy's
@@ -102,7 +138,7 @@ func (c *Client) DuePurges(node quorate.NodeID) map[quorate.ReplicaSetID]*wire.P
 }
 
 // PurgeStatus says how far the removal of a tenant's expired series is, by this node's clock. It is
-// zero for a tenant that never had retention filters.
+// zero for a tenant without a grace.
 func (c *Client) PurgeStatus(tenant quorate.TenantID) (status retention.Status) {
 	now := c.cfg.Now().UnixMilli()
 	c.readTenants(c.Map(), func(s *clusterstate.State) {
@@ -111,7 +147,10 @@ func (c *Client) PurgeStatus(tenant quorate.TenantID) (status retention.Status) 
 			return
 		}
 		status.PurgedUntil = t.PurgedUntil
-		expiry := s.ExpiryAt(now)
+		expiry, keptFor := s.ExpiryAt(now), make(map[quorate.PolicyID]time.Duration)
+		for _, at := range t.Placements {
+			keptFor[at.Policy] = s.KeptFor(s.Policies[at.Policy], now)
+		}
 		for _, b := range s.Buckets {
 			if b.State != BucketOpen || !t.MayBeIn(b) {
 				continue
@@ -121,7 +160,7 @@ func (c *Client) PurgeStatus(tenant quorate.TenantID) (status retention.Status) 
 			kept, all := purge.KeptOf(tenant)
 			switch visible := p.RuleOf(t).Visible(end, now); {
 			case visible.All():
-			case p.Expired(end, now) && expiry.Holder(b) == nil,
+			case end <= now-keptFor[b.Policy].Milliseconds() && expiry.Holder(b) == nil,
 				!all && slices.ContainsFunc(b.SetIDs, func(id quorate.ReplicaSetID) bool { return s.Sets[id].Purged.Digest != digest }):
 				status.Due++
 			case !all && (len(kept) == 0 || len(kept) == 1 && kept[0].Equal(visible)):

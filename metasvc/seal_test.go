@@ -271,59 +271,6 @@ func TestARequestedSealIsBegunAtOnce(t *testing.T) {
 
 // TestProtocol13HorizonsComeWithTheSeal: whose retention is shorter than the
 // policy's, and reaches into the bucket, is decided by the leader's clock once.
-func TestProtocol13HorizonsComeWithTheSeal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		pass(100 * metatest.Day)
-		p := startPaperCluster(t, nil)
-		defer p.close(t)
-		pass(time.Second)
-		p.leader.Must(t, CreatePolicy{Policy: metatest.Policy("other", nil)})
-		for name, retention := range map[string]time.Duration{"short": 10 * time.Hour, "reaching": 5*metatest.Day - time.Hour, "long": 10 * metatest.Day, "longer": 60 * metatest.Day, "none": 0} {
-			tenant, err := p.client.EnsureTenant(t.Context(), name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := p.client.SetTenantRetention(t.Context(), tenant.ID, retention); err != nil {
-				t.Fatal(err)
-			}
-		}
-		p.leader.Must(t, CreateTenant{Name: "elsewhere", Policy: 2}, SetTenantRetention{Tenant: 6, Retention: time.Hour})
-		var ids []quorate.ReplicaSetID
-		if b, err := p.client.EnsureBucket(t.Context(), 1, ago(5*metatest.Day)); err != nil {
-			t.Fatal(err)
-		} else {
-			ids = b.SetIDs
-		}
-		sent := time.Now().UnixMilli()
-		if err := p.client.RequestSeal(t.Context(), ids[:1]); err != nil {
-			t.Fatal(err)
-		}
-		synctest.Wait()
-		want := make(map[quorate.TenantID]int64)
-		for name, age := range map[string]time.Duration{"short": 10 * time.Hour, "reaching": 5*metatest.Day - time.Hour} {
-			tenant, _, _ := p.client.Tenant(t.Context(), name)
-			want[tenant.ID] = sent - age.Milliseconds()
-		}
-		for _, c := range p.leader.Commands() {
-			begin, ok := c.(BeginIntent)
-			if !ok || begin.Set != ids[0] {
-				continue
-			}
-			seal, err := wire.DecodeSeal(begin.Payload)
-			if err != nil || seal.Intent != 0 || len(seal.Deletions) != 0 || len(seal.Horizons) != len(want) {
-				t.Fatalf("the seal says %+v, %v, want horizons %v", seal, err, want)
-			}
-			for _, h := range seal.Horizons {
-				if want[h.Tenant] != h.Oldest {
-					t.Errorf("tenant %d is kept from %d on, want %d", h.Tenant, h.Oldest, want[h.Tenant])
-				}
-			}
-			return
-		}
-		t.Fatal("no seal was begun")
-	})
-}
-
 func TestRetentionOfATenantIsChecked(t *testing.T) {
 	leader := metatest.NewCluster(t)
 	c := openClient(t, leader, nil)

@@ -110,6 +110,7 @@ func (c AlterPolicy) apply(s *State, term uint64) any {
 				start = math.MinInt64 // the last grace may only seem to be over
 			}
 			changed.Shortened, changed.FormerRetention = max(s.dateChange(c.Now), p.Shortened), p.retentionSince(start)
+			changed.Unconfirmed = c.Unconfirmed || p.HasUnconfirmedChange(c.Now)
 		}
 		s.putPolicy(&changed)
 	}

@@ -182,7 +182,7 @@ func (c SetTenantRetention) apply(s *State, _ uint64) any {
 	}
 	if t.Retention != c.Retention {
 		if t.HasGrace() {
-			return Refuse(ReasonConflict, "tenant %q has had retention filters, so only %s changes its retention", t.Name, typeSetRetention)
+			return Refuse(ReasonConflict, "tenant %q has a grace, so only %s changes its retention", t.Name, typeSetRetention)
 		}
 		changed := *t
 		changed.Retention = c.Retention

@@ -83,6 +83,10 @@ const (
 	typeMarkPurged         CommandType = 74
 	typeEndGrace           CommandType = 75
 	typeRedateChanges      CommandType = 76
+	typeBeginGraces        CommandType = 77
+	typeEndPolicyGrace     CommandType = 78
+	typeConfirmRetention   CommandType = 79
+	typeNoteFileSettings   CommandType = 80
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It
@@ -127,6 +131,8 @@ type AlterPolicy struct {
 	Term uint64
 	// Now is the leader's clock, in ms since the epoch; see Policy.Reach.
 	Now int64
+	// Unconfirmed means that a file asks for the change; see Policy.Unconfirmed.
+	Unconfirmed bool `since:"17"`
 }
 
 // CreateTenant records a tenant under a policy. If the tenant exists, it is

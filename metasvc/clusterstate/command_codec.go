@@ -92,6 +92,10 @@ var commandForms = [...]commandForm{
 	typeMarkPurged:         {"mark_purged", structcodec.For[MarkPurged]()},
 	typeEndGrace:           {"end_grace", structcodec.For[EndGrace]()},
 	typeRedateChanges:      {"redate_changes", structcodec.For[RedateChanges]()},
+	typeBeginGraces:        {"begin_graces", structcodec.For[BeginGraces]()},
+	typeEndPolicyGrace:     {"end_policy_grace", structcodec.For[EndPolicyGrace]()},
+	typeConfirmRetention:   {"confirm_retention", structcodec.For[ConfirmRetention]()},
+	typeNoteFileSettings:   {"note_file_settings", structcodec.For[NoteFileSettings]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -113,6 +117,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= typeBeginGraces:
+		return GraceFormat
 	case t >= typeSetRetention:
 		return selectorsFormat
 	case t >= TypeNoteDeltas:

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// Expiry says what retention filters keep of the buckets at one time, and what may leave their files
+// Expiry says what the tenants' retentions keep of the buckets at one time, and what may leave their files
 // (PROTOCOL 47). Its methods take buckets that are not being dropped. It is valid until the state
 // changes, and not safe for concurrent use.
 type Expiry struct {
@@ -68,6 +68,7 @@ func (s *State) ProvenExpiry(now, proven int64) *Expiry {
 			}
 		}
 		if len(of.tenants) > 0 {
+			of.keepOthers(s.KeptFor(p, proven), p, proven)
 			slices.Sort(of.steps)
 			slices.Sort(of.durations)
 			of.purges = make(map[int]digestedPurge)
@@ -96,7 +97,7 @@ func (p *policyExpiry) add(t *Tenant, policy *Policy, now, proven int64) {
 			added.holds = min(added.holds, added.start-r.Longest().Milliseconds())
 		}
 	}
-	// Tenants without filters have no grace. They wait for the shortest, so that one rewrite serves all.
+	// Other tenants have no grace. They wait for the shortest, so that one rewrite serves all.
 	p.others = max(p.others, step(policy.retentionSince(start)))
 	for _, ended := range []int64{t.GraceEnded, max(t.retentionChanged(), policy.Shortened) + retention.Grace.Milliseconds()} {
 		if ended <= now {
@@ -106,8 +107,13 @@ func (p *policyExpiry) add(t *Tenant, policy *Policy, now, proven int64) {
 	p.tenants = append(p.tenants, added)
 }
 
-// HasPurges reports whether a policy has a tenant with a grace.
-func (e *Expiry) HasPurges(policy quorate.PolicyID) bool { return e.policies[policy] != nil }
+// keepOthers leaves the tenants without a grace in the buckets that their policy still keeps. The end of
+// another tenant's grace would otherwise release them.
+func (p *policyExpiry) keepOthers(kept time.Duration, policy *Policy, now int64) {
+	if end := now - kept.Milliseconds(); kept > policy.Retention && end < p.others {
+		p.others, p.steps = end, append(p.steps, end)
+	}
+}
 
 // IsStale reports whether a grace has ended for a bucket since the time of a mark. Even if the digest
 // is still right, Bucket.IsPurged then needs a newer time.

@@ -35,7 +35,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 			}
 			encoded := clusterstate.EncodeCommand(command)
 			add(fmt.Sprintf("command %s, %s", c.Type(), v.form), encoded)
-			for _, format := range []quorate.Format{7, 10} { // those that added a field to a command
+			for _, format := range []quorate.Format{7, 10, 14} { // those that added a field to a command
 				if newer := clusterstate.AppendCommand(nil, command, format.Versions().Metadata); len(newer) > len(encoded) {
 					encoded = newer
 					add(fmt.Sprintf("command %s in format %d, %s", c.Type(), format, v.form), encoded)
@@ -85,6 +85,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 10", 10)
 	states("state of format 12", 12)
 	states("state of format 13", 13)
+	states("state of format 14", 14)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

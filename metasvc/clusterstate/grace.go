@@ -23,7 +23,7 @@ func (t *Tenant) graceStart(now, proven int64) int64 {
 	return start
 }
 
-// retentionChanged returns the date (ms) of the last change since the tenant's first filter, or 0.
+// retentionChanged returns the date (ms) of the tenant's last recorded change, or 0.
 func (t *Tenant) retentionChanged() (date int64) {
 	for _, f := range t.FormerRetentions {
 		date = max(date, f.Until)
@@ -49,6 +49,44 @@ func (s *State) dateChange(now int64) int64 {
 	return min(date, maxClock)
 }
 
+// BeginGraces begins the grace of the tenants whose retention an earlier format has set. They count as
+// having had their policy's retention until Now (ms). Its result is IntentResult.
+type BeginGraces struct {
+	Term uint64
+	Now  int64
+}
+
+// Type implements Command.
+func (BeginGraces) Type() CommandType { return typeBeginGraces }
+
+func (c BeginGraces) apply(s *State, term uint64) any {
+	if c.Term != term || c.Now <= 0 || c.Now > maxClock {
+		return Refuse(ReasonOutdated, "a clock at %s in term %d begins no grace", quorate.FormatTime(c.Now), c.Term)
+	}
+	date := s.dateChange(c.Now)
+	for _, t := range ByKey(s.Tenants) {
+		if t.lacksGrace() {
+			changed := *t
+			changed.FormerRetentions = []retention.Former{{Until: date}}
+			s.putTenant(&changed)
+		}
+	}
+	return IntentResult{Index: s.Index}
+}
+
+// MayBeginGraces reports whether BeginGraces would change a tenant.
+func (s *State) MayBeginGraces() bool {
+	if s.Format() < GraceFormat {
+		return false
+	}
+	for _, t := range s.Tenants {
+		if t.lacksGrace() {
+			return true
+		}
+	}
+	return false
+}
+
 // EndGrace lets purges and drops remove what is hidden of a tenant at Now (PROTOCOL 47). What is
 // hidden later has its whole grace. Its result is TenantResult.
 type EndGrace struct {
@@ -71,7 +109,7 @@ func (c EndGrace) apply(s *State, term uint64) any {
 	case c.Now <= 0 || c.Now > maxClock:
 		return Refuse(ReasonInvalid, "tenant %q: a clock at %s cannot end its grace", t.Name, quorate.FormatTime(c.Now))
 	case !t.HasGrace():
-		return Refuse(ReasonInvalid, "tenant %q never had retention filters, so it has no grace", t.Name)
+		return Refuse(ReasonInvalid, "tenant %q never had a retention of its own, so it has no grace", t.Name)
 	}
 	last := t.retentionChanged()
 	for id, p := range s.Policies {

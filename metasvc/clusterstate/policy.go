@@ -112,6 +112,10 @@ type Policy struct {
 	// that it may have been within the grace before that (PROTOCOL 47).
 	Shortened       int64         `since:"16"`
 	FormerRetention time.Duration `since:"16"`
+	// Unconfirmed means that a file has shortened the retention, and that no operator has agreed yet.
+	Unconfirmed bool `since:"17"`
+	// FromFile are the values that came from the tenants file.
+	FromFile []FileSetting `since:"17"`
 }
 
 // RetentionOf returns the maximum age of a tenant's samples under the policy: the

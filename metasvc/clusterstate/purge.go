@@ -47,7 +47,7 @@ func (c MarkPurged) apply(s *State, _ uint64) any {
 func (s *State) checkRemovals(set *ReplicaSet, seal sealPayload) *Refusal {
 	for _, h := range seal.Horizons {
 		if t := s.Tenants[h.Tenant]; t != nil && t.HasGrace() && t.Purge == 0 {
-			return Refuse(ReasonOutdated, "set %d: the seal has a horizon for tenant %q, which has got retention filters", set.ID, t.Name)
+			return Refuse(ReasonOutdated, "set %d: the seal has a horizon for tenant %q, which has got a grace", set.ID, t.Name)
 		}
 	}
 	if seal.Purge == nil {
@@ -89,6 +89,9 @@ func (s *ReplicaSet) markAfter(seal *Intent) PurgeMark {
 // filters hide at now (ms). Reads of it then need no condition. An overlay may still have such series.
 func (b *Bucket) IsPurged(shard int, t *Tenant, p *Policy, now int64) bool {
 	mark, rule := b.Sets[shard].Purged, p.RuleOf(t)
+	if _, held := t.withoutLeftRetention(); held {
+		return false
+	}
 	start := t.GraceStart(mark.At)
 	return mark.Digest != 0 && t.HasGrace() && max(t.retentionChanged(), p.Shortened) <= start &&
 		rule.Stage(b.readEnd(), start) >= rule.Stage(b.Range.End, now)

@@ -41,6 +41,8 @@ type Cluster struct {
 	Origin *Origin `since:"10"`
 	// History outlasts the Archive, since the next one may begin in the same folder.
 	History History `since:"11"`
+	// FromFile are the Overrides that came from the tenants file.
+	FromFile []FileSetting `since:"17"`
 }
 
 // Replica returns the replica of the metadata group on a node. It is a voter or the
@@ -162,8 +164,8 @@ type Tenant struct {
 	// math.MinInt64, so every timestamp has a policy.
 	Placements []Placement
 	// Retention is the maximum age of the tenant's samples, if it is less than its
-	// policy's. 0 means the policy's. Older samples are not read, and are left out
-	// of the files of buckets that are sealed later.
+	// policy's. 0 means the policy's. Older samples are not read, and are purged
+	// after the grace (PROTOCOL 47).
 	Retention time.Duration
 	// Created is when the tenant was created, in ms since the epoch.
 	Created  int64
@@ -184,12 +186,14 @@ type Tenant struct {
 	HasDeltas bool `since:"15"`
 	// RetentionFilters give some series another retention, which may be longer than the policy's (PROTOCOL 47).
 	RetentionFilters []retention.Filter `since:"16"`
-	// FormerRetentions are the values before each change since the first filter, oldest first.
+	// FormerRetentions are the values before each change, oldest first. Format 13 has none before the first filter.
 	FormerRetentions []retention.Former `since:"16"`
 	// PurgedUntil is the end (ms) of the newest bucket whose purge or drop has begun since then, or 0.
 	PurgedUntil int64 `since:"16"`
 	// GraceEnded is the time (ms) of the last EndGrace, or 0.
 	GraceEnded int64 `since:"16"`
+	// FromFile are the settings that came from the tenants file.
+	FromFile []FileSetting `since:"17"`
 }
 
 // Names yields the tenant's name and its aliases.

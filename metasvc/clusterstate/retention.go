@@ -1,6 +1,7 @@
 package clusterstate
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -11,6 +12,10 @@ import (
 // selectorsFormat is the first format in which all nodes respect retention filters and the
 // selectors of tokens.
 const selectorsFormat quorate.Format = 13
+
+// GraceFormat is the first format in which every retention has a grace, and in which the metadata
+// record what came from the tenants file.
+const GraceFormat quorate.Format = 14
 
 // SetRetention changes a tenant's own retention, its retention filters, or both (PROTOCOL 47). Its
 // result is TenantResult.
@@ -26,6 +31,8 @@ type SetRetention struct {
 	// Term and Now (ms) are the metadata leader's, which fills them in.
 	Term uint64
 	Now  int64
+	// Unconfirmed means that a file asks for the change, and that it may hide series.
+	Unconfirmed bool `since:"17"`
 }
 
 // Type implements Command.
@@ -54,16 +61,23 @@ func (c SetRetention) apply(s *State, term uint64) any {
 	if c.Was != nil && !slices.Equal(*c.Was, t.RetentionFilters) {
 		return Refuse(ReasonConflict, "the retention filters of tenant %q were changed meanwhile; try again", t.Name)
 	}
-	former := retention.Former{Until: max(s.dateChange(c.Now), t.retentionChanged()), Retention: t.Retention, Filters: t.RetentionFilters}
-	if !t.HasGrace() { // nobody has noted what its own retention was yesterday
+	former := retention.Former{
+		Until: max(s.dateChange(c.Now), t.retentionChanged()), Retention: t.Retention, Filters: t.RetentionFilters, Unconfirmed: c.Unconfirmed,
+	}
+	if s.Format() >= GraceFormat {
+		if t.lacksGrace() {
+			changed.FormerRetentions = []retention.Former{{Until: former.Until}}
+		}
+		changed.rememberHeld(t, former.Until)
+	} else if !t.HasGrace() { // nobody has noted what its own retention was yesterday
 		for _, at := range t.Placements {
 			if p := s.Policies[at.Policy]; p != nil {
 				former.AtLeast = max(former.AtLeast, p.retentionSince(c.Now-retention.Grace.Milliseconds()))
 			}
 		}
 	}
-	if t.HasGrace() || len(changed.RetentionFilters) > 0 {
-		changed.FormerRetentions = retention.Remember(t.FormerRetentions, former)
+	if s.Format() >= GraceFormat || t.HasGrace() || len(changed.RetentionFilters) > 0 {
+		changed.FormerRetentions = retention.Remember(changed.FormerRetentions, former)
 	}
 	if r := changed.checkRetention(); r != nil {
 		return r
@@ -85,9 +99,12 @@ func (t *Tenant) checkRetention() *Refusal {
 	return nil
 }
 
-// HasGrace reports whether the tenant has or ever had retention filters. Its expired series are
-// then removed by purges, and not by the horizons of seals.
+// HasGrace reports whether the tenant has or ever had a retention of its own, or retention filters.
+// Purges then remove its expired series. Before GraceFormat, only filters count.
 func (t *Tenant) HasGrace() bool { return len(t.FormerRetentions) > 0 }
+
+// lacksGrace reports whether the tenant's retention only hides samples, because an earlier format has set it.
+func (t *Tenant) lacksGrace() bool { return t.Retention > 0 && !t.HasGrace() }
 
 // holdsBuckets reports whether the tenant had filters after start (ms).
 func (t *Tenant) holdsBuckets(start int64) bool {
@@ -117,7 +134,8 @@ func (p *Policy) retentionSince(start int64) time.Duration {
 	return p.Retention
 }
 
-// RulesSince returns the rules that a tenant has had since the start (ms) of its grace.
+// RulesSince returns the rules that a tenant has had since the start (ms) of its grace. If a part of its
+// retention has left the tenants file, the rule without that part is among them.
 func (p *Policy) RulesSince(t *Tenant, start int64) []retention.Rule {
 	general := func(own time.Duration) time.Duration {
 		if own == 0 {
@@ -126,6 +144,9 @@ func (p *Policy) RulesSince(t *Tenant, start int64) []retention.Rule {
 		return min(own, p.retentionSince(start))
 	}
 	rules := []retention.Rule{{General: general(t.Retention), Filters: t.RetentionFilters}}
+	if without, differs := t.withoutLeftRetention(); differs {
+		rules = append(rules, retention.Rule{General: general(without.Retention), Filters: without.Filters})
+	}
 	for _, f := range t.FormerRetentions {
 		if f.Until > start {
 			rules = append(rules, retention.Rule{General: general(f.Retention), Filters: f.Filters}, retention.Rule{General: f.AtLeast})
@@ -135,14 +156,17 @@ func (p *Policy) RulesSince(t *Tenant, start int64) []retention.Rule {
 }
 
 // WithNewGrace returns the dump with a grace that begins at now (ms) for each tenant that has one. The
-// owner of a restored cluster may have come for series that its filters hide.
+// owner of a restored cluster may have come for series that a retention hides.
 func (d *Dump) WithNewGrace(now int64) *Dump {
 	renewed, date := *d, d.state.dateChange(now)
 	renewed.state = d.state.Clone()
 	for _, t := range d.state.Tenants {
 		if t.HasGrace() {
 			changed := *t
-			former := retention.Former{Until: max(date, t.retentionChanged()), Retention: t.Retention, Filters: t.RetentionFilters, AtLeast: MaxRetention}
+			former := retention.Former{Until: max(date, t.retentionChanged())}
+			if t.holdsBuckets(math.MinInt64) { // others never had series beyond their policy's retention
+				former.Retention, former.Filters, former.AtLeast = t.Retention, t.RetentionFilters, MaxRetention
+			}
 			changed.FormerRetentions = retention.Remember(t.FormerRetentions, former)
 			renewed.state.indexTenant(&changed)
 		}

@@ -144,12 +144,16 @@ func (v view) sealOverdue() (overdue time.Duration) {
 }
 
 // dropOverdue returns for how long the oldest bucket has been past its policy's retention. One that
-// retention filters have kept counts only a day after their end, since its value begins above the alert's.
+// retention filters or a grace have kept counts only a day after their end, since its value begins above the alert's.
 func (v view) dropOverdue() (overdue time.Duration) {
-	yesterday := v.state.ExpiryAt(v.now.Add(-24 * time.Hour).UnixMilli())
-	for _, b := range v.state.Buckets {
-		if b.State != clusterstate.BucketDropping && yesterday.Holder(b) == nil {
-			overdue = max(overdue, v.now.Sub(time.UnixMilli(b.Range.End).Add(v.state.Policies[b.Policy].Retention)))
+	yesterday := v.now.Add(-24 * time.Hour).UnixMilli()
+	expiry := v.state.ExpiryAt(yesterday)
+	for id, p := range v.state.Policies {
+		kept := v.state.KeptFor(p, yesterday)
+		for _, b := range v.state.BucketsOf[id] {
+			if b.State != clusterstate.BucketDropping && expiry.Holder(b) == nil {
+				overdue = max(overdue, v.now.Sub(time.UnixMilli(b.Range.End).Add(kept)))
+			}
 		}
 	}
 	return overdue

@@ -37,7 +37,8 @@ func (c *Controller) Decide(ctx context.Context, command []byte) ([]byte, error)
 		return nil, refused
 	}
 	switch decoded := decoded.(type) {
-	case clusterstate.CutBucket, clusterstate.AlterPolicy, clusterstate.BeginMembers, clusterstate.HideTenant, clusterstate.SetRetention, clusterstate.EndGrace:
+	case clusterstate.CutBucket, clusterstate.AlterPolicy, clusterstate.BeginMembers, clusterstate.HideTenant, clusterstate.SetRetention, clusterstate.EndGrace,
+		clusterstate.NoteFileSettings:
 	case clusterstate.ActivateFormat:
 		if decoded.Term != 0 {
 			return command, nil // the format loop has decided it
@@ -105,6 +106,9 @@ func (v view) complete(command clusterstate.Command) clusterstate.Command {
 			return c
 		}
 	case clusterstate.EndGrace:
+		c.Term, c.Now = v.term, v.now.UnixMilli()
+		return c
+	case clusterstate.NoteFileSettings:
 		c.Term, c.Now = v.term, v.now.UnixMilli()
 		return c
 	case clusterstate.ActivateFormat:

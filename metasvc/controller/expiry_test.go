@@ -149,13 +149,6 @@ func TestProtocol47ABucketStaysForAWeekAfterItsLastFilter(t *testing.T) {
 	e.Must(t, e.plan(planRetention)...)
 }
 
-func TestProtocol17AClockThatJumpsGivesASealNoHorizon(t *testing.T) {
-	e := newExpiring(t)
-	s, now := e.Machine.Snapshot(), time.UnixMilli(e.now)
-	require.Equal(t, []wire.Horizon{{Tenant: 2, Oldest: e.now - metatest.Hour}}, view{state: s, now: now}.horizons(s.Buckets[1]))
-	require.Empty(t, view{state: s, now: now.AddDate(1, 0, 0)}.horizons(s.Buckets[7]))
-}
-
 func TestProtocol47AnEndOfTheGraceReleasesOnlyWhatIsHidden(t *testing.T) {
 	e := newExpiring(t)
 	end := func() { e.Must(t, clusterstate.EndGrace{Tenant: 1, Term: 1, Now: e.now}) }

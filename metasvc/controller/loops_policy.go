@@ -24,7 +24,7 @@ func planPolicy(cfg Config, v view) []Action {
 		return planFirstPolicy(cfg, v, want)
 	case !p.PolicySpec.Equal(want) && nodesInCluster(v.state) == 1:
 		return []Action{action(LoopPolicy, fmt.Sprintf("alter policy %q to what is configured", want.Name),
-			clusterstate.AlterPolicy{ID: p.ID, Policy: want, Term: v.term, Now: v.now.UnixMilli()})}
+			clusterstate.AlterPolicy{ID: p.ID, Policy: want, Term: v.term, Now: v.now.UnixMilli(), Unconfirmed: true})}
 	}
 	return nil
 }

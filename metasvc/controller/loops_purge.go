@@ -121,5 +121,6 @@ func (v view) purged(b *clusterstate.BucketRecord) (list []wire.Horizon) {
 			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: nothingKept})
 		}
 	}
+	slices.SortFunc(list, func(a, b wire.Horizon) int { return cmp.Compare(a.Tenant, b.Tenant) })
 	return list
 }

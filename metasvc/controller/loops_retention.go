@@ -13,11 +13,15 @@ import (
 // if the clock can be trusted. If buckets must wait because the clock may have
 // jumped, it returns an error, so that an operator sees it. It keeps the buckets that a
 // node's files may ask for; the list of problems reports that. It also keeps those that
-// retention filters or their grace need.
+// retention filters or a grace need.
 //
 // A full disk cannot wait until the clock has run evenly for an hour. So while a node is short
-// of space, those buckets are dropped before that whose age the stored samples prove.
+// of space, those buckets are dropped before that whose age the stored samples prove. Nor does a
+// policy's own grace hold any then.
 func planRetention(v view) (actions []Action, err error) {
+	if v.state.MayBeginGraces() {
+		return []Action{action(LoopRetention, "begin the grace of retentions that only hid samples", clusterstate.BeginGraces{Term: v.term, Now: v.now.UnixMilli()})}, nil
+	}
 	if !v.steady && !v.shortOfSpace() {
 		return nil, nil
 	}
@@ -33,6 +37,9 @@ func planRetention(v view) (actions []Action, err error) {
 	for _, p := range clusterstate.ByKey(v.state.Policies) {
 		kept := *p
 		kept.Retention, _ = declared.Longest(p)
+		if !v.shortOfSpace() {
+			kept.Retention = max(kept.Retention, v.state.KeptFor(p, now))
+		}
 		proven, expiry := expiredBySamples(v.state, &kept), v.expiry()
 		if !v.steady && proven > math.MinInt64 {
 			expiry = v.state.ProvenExpiry(now, min(now, proven+kept.Retention.Milliseconds()))

@@ -85,18 +85,6 @@ func (v view) isOutdated(set *clusterstate.ReplicaSet) bool {
 	return set != nil && set.HasOlderFile(v.state.Format()) && v.state.Buckets[set.Bucket].State == clusterstate.BucketOpen
 }
 
-// isRewrite reports whether the seal of a set only writes its base in a newer version, or without
-// expired series. Such a seal keeps the samples that a tenant's own retention hides: an upgrade or
-// another tenant's filter must not be what loses them.
-func (v view) isRewrite(set *clusterstate.ReplicaSet) bool {
-	if !set.Unwritten || set.Base == 0 {
-		return false
-	}
-	// An undo or a new leader may have called off the purge for which the overlay was planned.
-	return v.isOutdated(v.state.Sets[set.Base]) || v.purgeOf(set) != nil ||
-		v.expiry().HasPurges(v.state.Buckets[set.Bucket].Policy) && len(v.state.DeletionsOf(set.Base)) == 0
-}
-
 // wholeReplicas returns the sealed replicas whose files are known to be whole.
 func (v view) wholeReplicas() map[quorate.ReplicaID]bool {
 	whole := make(map[quorate.ReplicaID]bool)

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,13 +51,9 @@ buckets:
 				continue
 			}
 			if !known {
-				horizons, known = v.horizons(b), true
+				horizons, known = v.purged(b), true
 			}
-			own := horizons
-			if v.isRewrite(set) || v.state.Cluster.OnHold() {
-				own = slices.DeleteFunc(slices.Clone(own), func(h wire.Horizon) bool { return h.Oldest != nothingKept })
-			}
-			payload, err := v.sealPayload(own, set)
+			payload, err := v.sealPayload(horizons, set)
 			if err == nil && len(payload) > clusterstate.MaxIntentPayload {
 				err = fmt.Errorf("its horizons and deletions take %d bytes, over the limit of %d", len(payload), clusterstate.MaxIntentPayload)
 			}
@@ -160,24 +155,6 @@ func (v view) sealPayload(horizons []wire.Horizon, set *clusterstate.ReplicaSet)
 		}
 	}
 	return clusterstate.EncodePurgingSeal(horizons, deletions, v.purgeOf(set)), nil
-}
-
-// horizons returns the tenants whose own retention has expired part of a bucket, and those
-// whose samples are removed. Tenants with retention filters have purges instead.
-func (v view) horizons(b *clusterstate.BucketRecord) []wire.Horizon {
-	p := v.state.Policies[b.Policy]
-	list := v.purged(b)
-	// A clock that jumps ahead makes all open sets due. Their seals must not remove what only that clock
-	// calls old. CheckClock also fails in a cluster's first bucket, which nobody could plan ahead.
-	jumped := v.now.Add(-p.Span).UnixMilli() > v.state.Cluster.Created && v.state.CheckClock(p, v.now.UnixMilli()) != nil
-	for _, t := range v.state.Tenants {
-		oldest := v.now.UnixMilli() - p.RetentionOf(t).Milliseconds()
-		if !jumped && t.Purge == 0 && !t.HasGrace() && t.Retention > 0 && t.Retention < p.Retention && oldest > b.Range.Start && t.MayBeIn(b) {
-			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: oldest})
-		}
-	}
-	slices.SortFunc(list, func(a, b wire.Horizon) int { return cmp.Compare(a.Tenant, b.Tenant) })
-	return list
 }
 
 // planJudge requests a judgement of the seals whose reports allow a verdict. Apply

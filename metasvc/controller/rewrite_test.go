@@ -68,9 +68,7 @@ func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
 		if base == 3 {
 			require.Len(t, plan(func(v *view) { v.beats[0].Sets[4].Whole = false }), 1, "a damaged file holds up no other")
 		}
-		young := leader.Machine.Snapshot() // so that its clock counts for horizons
-		young.Cluster = &clusterstate.Cluster{Created: now.UnixMilli(), Format: young.Format()}
-		seals, err := planSeal(view{state: young, now: now, self: metatest.Node("n1", 1)}.index())
+		seals, err := planSeal(view{state: leader.Machine.Snapshot(), now: now, self: metatest.Node("n1", 1)}.index())
 		require.NoError(t, err)
 		require.Equal(t, metatest.SealOf(), seals[0].Command.(clusterstate.BeginIntent).Payload, "what a retention hides is kept")
 		seal(overlay)

@@ -73,7 +73,7 @@ func (l *Leader) Propose(ctx context.Context, command []byte) (any, error) {
 		return nil, fmt.Errorf("a proposal that would stop every replica: %w", err)
 	}
 	if completed := l.completed(decoded); completed != nil {
-		decoded, command = completed, clusterstate.EncodeCommand(completed)
+		decoded, command = completed, clusterstate.AppendCommand(nil, completed, command[1])
 	}
 	l.proposed = append(l.proposed, decoded)
 	results, err := l.ApplyLocked(command)
@@ -104,6 +104,11 @@ func (l *Leader) completed(c clusterstate.Command) clusterstate.Command {
 			return c
 		}
 	case clusterstate.SetRetention:
+		if c.Term == 0 {
+			c.Term, c.Now = l.Term, time.Now().UnixMilli()
+			return c
+		}
+	case clusterstate.NoteFileSettings:
 		if c.Term == 0 {
 			c.Term, c.Now = l.Term, time.Now().UnixMilli()
 			return c
@@ -191,7 +196,7 @@ func (l *Leader) Commands() []clusterstate.Command {
 func (l *Leader) Must(t testing.TB, commands ...clusterstate.Command) (last any) {
 	t.Helper()
 	for _, c := range commands {
-		result, err := l.Propose(t.Context(), clusterstate.EncodeCommand(c))
+		result, err := l.Propose(t.Context(), clusterstate.AppendCommand(nil, c, l.Machine.Format().Versions().Metadata))
 		if err != nil {
 			t.Fatalf("%s: %v", c.Type(), err)
 		}

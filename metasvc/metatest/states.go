@@ -99,6 +99,8 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.SetRetention{Tenant: 1, Retention: new(time.Hour), Filters: &[]retention.Filter{{Selector: `{env="dev"}`, Keep: time.Minute}}, Term: 2, Now: 3},
 		clusterstate.MarkPurged{Mark: clusterstate.PurgeMark{Digest: 1, At: 2}, Sets: []quorate.ReplicaSetID{3}},
 		clusterstate.EndGrace{Tenant: 1, Term: 2, Now: 3}, clusterstate.RedateChanges{Term: 1, Now: 2},
+		clusterstate.BeginGraces{Term: 1, Now: 2}, clusterstate.EndPolicyGrace{Policy: 1, Retention: time.Hour}, clusterstate.ConfirmRetention{Tenant: 1},
+		clusterstate.NoteFileSettings{Changes: []clusterstate.FileSettings{{Tenant: 1, Settings: []clusterstate.FileSetting{{Left: true}}}}, Term: 2, Now: 3},
 	}
 }
 

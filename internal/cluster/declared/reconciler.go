@@ -211,7 +211,7 @@ func (r *Reconciler) alter(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, alterTimeout)
 	defer cancel()
-	if err := r.registry.AlterPolicy(ctx, metasvc.DefaultPolicyName, changes); err != nil {
+	if err := r.registry.AlterPolicyByFile(ctx, metasvc.DefaultPolicyName, changes); err != nil {
 		r.warn(err)
 		return false
 	}

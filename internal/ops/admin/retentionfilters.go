@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // RetentionRules say how long a tenant's series are kept.
@@ -56,7 +57,7 @@ type RetentionChange struct {
 	// Hides is what queries no longer see, and Restores what they see again. Only a preview has them.
 	Hides    *cardinality.Cost `json:"hides,omitempty"`
 	Restores *cardinality.Cost `json:"restores,omitempty"`
-	// GraceEnds is until when the hidden series stay stored. A tenant that never had filters has no grace.
+	// GraceEnds is until when the hidden series stay stored. Before format 14, only a tenant with filters has a grace.
 	GraceEnds string `json:"grace_ends,omitempty"`
 }
 
@@ -212,7 +213,7 @@ func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange
 	if c.Already {
 		return c, nil
 	}
-	if before.HasGrace() || len(after.RetentionFilters) > 0 {
+	if a.client.Map().Format() >= clusterstate.GraceFormat || before.HasGrace() || len(after.RetentionFilters) > 0 {
 		c.GraceEnds = toSecond(a.now().Add(retention.Grace).UnixMilli())
 	}
 	warnings = a.tenantsFile.keptOf(before, func(t registry.Tenant) bool {

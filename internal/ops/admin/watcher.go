@@ -278,7 +278,7 @@ func (w *watcher) look(ctx context.Context) {
 	if p.Map.Cluster != nil && !p.Map.Cluster.OnHold() {
 		w.purges = w.purges.Next(p.Now, maps.Keys(w.client.DuePurges(quorate.NodeID{})))
 	}
-	p.Purges, p.Holders = w.purges, w.client.Holders()
+	p.Purges, p.Holders, p.KeptFor = w.purges, w.client.Holders(), w.client.KeptFor()
 	found, short := problems.Find(p)
 	unsure := w.unsure(ctx, p, found)
 	if ctx.Err() != nil {

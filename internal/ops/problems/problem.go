@@ -97,6 +97,8 @@ type Picture struct {
 	Purges Purges
 	// Holders is the result of metasvc.Client.Holders.
 	Holders map[quorate.BucketID]string
+	// KeptFor is the result of metasvc.Client.KeptFor.
+	KeptFor map[quorate.PolicyID]time.Duration
 	// Moves returns the moves that the metadata leader still has to make. It is called only if they
 	// explain a problem. Nil means that there are none.
 	Moves func() []Move

@@ -69,10 +69,11 @@ func (f *finder) purges() {
 	f.add(p)
 }
 
-// isPastRetention reports whether a policy has an expired bucket that no retention filter keeps.
+// isPastRetention reports whether a policy has an expired bucket that neither a retention filter nor a grace keeps.
 func (f *finder) isPastRetention(policy *metasvc.Policy) bool {
+	grace := max(f.KeptFor[policy.ID]-policy.Retention, 0)
 	for _, b := range f.Map.Buckets(policy.ID) {
-		if !policy.Expired(b.Range.End, f.Now.UnixMilli()) {
+		if !policy.Expired(b.Range.End, f.Now.Add(-grace).UnixMilli()) {
 			break
 		}
 		if f.Holders[b.ID] == "" {

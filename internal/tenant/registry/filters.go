@@ -136,7 +136,7 @@ func (e RetentionEdit) Apply(t metasvc.Tenant) (_ metasvc.Tenant, err error) {
 	case edits == e.Undo:
 		return t, quorate.Errorf(quorate.Invalid, `give either undo=true, or some of add, remove, replace and retention, as in add={env="dev"}:7d`)
 	case e.Undo && len(t.FormerRetentions) == 0:
-		return t, quorate.Errorf(quorate.Invalid, "tenant %q never had retention filters, so there is nothing to undo", t.Name)
+		return t, quorate.Errorf(quorate.Invalid, "tenant %q has no recorded change of its retention, so there is nothing to undo", t.Name)
 	case e.Undo:
 		last := t.FormerRetentions[len(t.FormerRetentions)-1]
 		if last.Retention == t.Retention && slices.Equal(last.Filters, t.RetentionFilters) {

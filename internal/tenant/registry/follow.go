@@ -106,7 +106,7 @@ func (f *Follower) warnOfShortenings(before, after map[string]metasvc.Tenant) {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		was, is := before[name], after[name]
 		effect := f.Registry.TenantShortening(was, is.Retention, f.Now()).String()
-		if is.HasGrace() && f.Registry.MayKeepMore(is, was) {
+		if hasFilters := len(was.RetentionFilters)+len(is.RetentionFilters) > 0; hasFilters && f.Registry.MayKeepMore(is, was) {
 			effect = fmt.Sprintf("expired series are hidden now, and purged after a week; quorate ctl retention show counts them; the filters were %v", was.RetentionFilters)
 		}
 		if effect != "" {

@@ -75,7 +75,7 @@ func (r Registry) compare(ctx context.Context, f, whole File, do func(what strin
 			if r.PendingFilters(whole)[name] > 0 {
 				return quorate.Errorf(quorate.Invalid, "its retention is not shortened until the retention filters of its tenants are applied")
 			}
-			return r.AlterPolicy(ctx, name, f.Policies[name])
+			return r.AlterPolicyByFile(ctx, name, f.Policies[name])
 		})
 	}
 }
@@ -141,15 +141,22 @@ func (r Registry) reconcileRetention(ctx context.Context, name string, t metasvc
 		general *time.Duration
 		filters *[]retention.Filter
 		changes []string
+		after   = t
 	)
 	if d, err := config.ParseDuration(want.Retention); err == nil && d != t.Retention {
 		general, changes = &d, append(changes, want.Retention)
+		after.Retention = d
 	}
 	if list := storable(want.Filters); want.Filters != nil && !slices.Equal(list, t.RetentionFilters) {
 		filters, changes = &list, append(changes, fmt.Sprintf("the filters %v", list))
+		after.RetentionFilters = list
 	}
 	if len(changes) > 0 {
-		do(fmt.Sprintf("set the retention of tenant %q to %s", name, strings.Join(changes, " and ")), func() error { return r.Client.SetRetention(ctx, t.ID, general, filters) })
+		set := r.Client.SetRetention
+		if r.MayKeepMore(after, t) {
+			set = r.Client.ShortenRetentionByFile
+		}
+		do(fmt.Sprintf("set the retention of tenant %q to %s", name, strings.Join(changes, " and ")), func() error { return set(ctx, t.ID, general, filters) })
 	}
 }
 

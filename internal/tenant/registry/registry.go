@@ -149,6 +149,15 @@ func (r Registry) ReplicasWarning(p metasvc.PolicySpec) string {
 
 // AlterPolicy changes some values of a policy.
 func (r Registry) AlterPolicy(ctx context.Context, name string, values map[string]string) error {
+	return r.alterPolicy(ctx, name, values, r.Client.AlterPolicy)
+}
+
+// AlterPolicyByFile is AlterPolicy for the values of a file. A shorter retention is then unconfirmed.
+func (r Registry) AlterPolicyByFile(ctx context.Context, name string, values map[string]string) error {
+	return r.alterPolicy(ctx, name, values, r.Client.AlterPolicyByFile)
+}
+
+func (r Registry) alterPolicy(ctx context.Context, name string, values map[string]string, store func(context.Context, quorate.PolicyID, metasvc.PolicySpec) error) error {
 	if err := r.Client.ConfirmMap(ctx); err != nil {
 		return err
 	}
@@ -170,7 +179,7 @@ func (r Registry) AlterPolicy(ctx context.Context, name string, values map[strin
 	if err := r.checkFormat(spec); err != nil {
 		return err
 	}
-	return r.Client.AlterPolicy(ctx, p.ID, spec)
+	return store(ctx, p.ID, spec)
 }
 
 // checkFormat rejects a value that the cluster's format would leave out.

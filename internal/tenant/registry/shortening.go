@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // Shortening is what a shorter retention deletes. The zero value means that the retention is not shorter.
@@ -22,7 +23,7 @@ type Shortening struct {
 	// Days is the number of UTC days that have a bucket and expire in whole or in part. It is an
 	// upper bound, because the map does not say which samples a bucket has.
 	Days int
-	// Grace means that the tenant, or one under the policy, has or had retention filters.
+	// Grace means that they stay for a week. Before format 14, only retention filters give them that time.
 	Grace bool
 }
 
@@ -36,7 +37,7 @@ func (s Shortening) String() string {
 		loss = "deletes 0 days now, because no stored day is that old"
 	}
 	if s.Grace && s.Days > 0 {
-		loss += "; retention filters may keep some of them, and delay the rest by a week"
+		loss += "; they are hidden at once, and a longer retention shows them again during the grace of up to a week"
 	}
 	return fmt.Sprintf("shortening the retention from %v to %v %s", model.Duration(s.From), model.Duration(s.To), loss)
 }
@@ -50,10 +51,7 @@ func (r Registry) PolicyShortening(policy quorate.PolicyID, from, to time.Durati
 	for _, b := range r.Client.Map().Buckets(policy) {
 		days.addExpiring(b.Range, from, to, now)
 	}
-	grace := slices.ContainsFunc(r.Client.Tenants(), func(t metasvc.Tenant) bool {
-		return t.HasGrace() && slices.ContainsFunc(t.Placements, func(at metasvc.Placement) bool { return at.Policy == policy })
-	})
-	return Shortening{From: from, To: to, Days: len(days), Grace: grace}
+	return Shortening{From: from, To: to, Days: len(days), Grace: r.Client.Map().Format() >= clusterstate.GraceFormat}
 }
 
 // TenantShortening returns what another retention of a tenant deletes under all its policies.
@@ -71,7 +69,7 @@ func (r Registry) TenantShortening(t metasvc.Tenant, to time.Duration, now time.
 		for _, b := range m.Buckets(p.ID) {
 			days.addExpiring(quorate.TimeRange{Start: max(b.Range.Start, placement.From), End: min(b.Range.End, until)}, from, to, now)
 		}
-		s = Shortening{From: max(s.From, from), To: to, Days: len(days), Grace: t.HasGrace()}
+		s = Shortening{From: max(s.From, from), To: to, Days: len(days), Grace: t.HasGrace() || m.Format() >= clusterstate.GraceFormat}
 	}
 	return s
 }

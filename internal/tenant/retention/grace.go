@@ -23,6 +23,8 @@ type Former struct {
 	Filters   []Filter
 	// AtLeast keeps all series for that long. It stands for rules that are not known in detail.
 	AtLeast time.Duration
+	// Unconfirmed means that a file has replaced it by one that may keep less, and that no operator has agreed yet.
+	Unconfirmed bool `since:"17"`
 }
 
 // Counts reports whether the retention was in force within the Grace before now (ms).
@@ -35,7 +37,7 @@ func Remember(history []Former, last Former) []Former {
 	merge := func(i int) {
 		a, b := history[i], history[i+1]
 		longest := Rule{General: max(a.AtLeast, b.AtLeast), Filters: slices.Concat(a.Filters, b.Filters)}.Longest()
-		history = slices.Replace(history, i, i+2, Former{Until: max(a.Until, b.Until), AtLeast: longest})
+		history = slices.Replace(history, i, i+2, Former{Until: max(a.Until, b.Until), AtLeast: longest, Unconfirmed: a.Unconfirmed || b.Unconfirmed})
 	}
 	for len(history) > 2 && !history[1].Counts(last.Until) {
 		merge(0)
