@@ -33,7 +33,8 @@ type ctlCommand struct {
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
 	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, ledger, describe, create, limits, retention, move, rename, unalias, delete, recover."`
 	Metrics     ctlMetrics     `cmd:"" help:"Cost and use of metrics: list, describe, savings."`
-	Retention   ctlRetention   `cmd:"" help:"Retention by selector: show, add, remove, replace, undo, end-grace."`
+	Retention   ctlRetention   `cmd:"" help:"Retention of a tenant and its series: show, add, remove, replace, undo, confirm, end-grace."`
+	Leftovers   ctlLeftovers   `cmd:"" help:"Settings that have left the tenants file and are still in force: list, keep, remove."`
 	Tokens      ctlTokens      `cmd:"" help:"Access tokens: list, create, revoke."`
 	Forwarders  ctlForwarders  `cmd:"" help:"Forwarders to other remote-write endpoints: list, set, remove."`
 	Policies    ctlPolicies    `cmd:"" help:"Policies: list, describe, create, alter, reopen."`

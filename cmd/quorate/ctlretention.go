@@ -26,6 +26,7 @@ type ctlRetention struct {
 	Replace ctlRetentionReplace `cmd:"" help:"Replace all retention filters."`
 	Undo    ctlRetentionUndo    `cmd:"" help:"Undo the last change, which may itself be an undo."`
 
+	Confirm  ctlRetentionConfirm  `cmd:"" help:"Agree with a shorter retention that a file has set, so that the status no longer reports it."`
 	EndGrace ctlRetentionEndGrace `cmd:"" name:"end-grace" help:"Delete the hidden series without waiting for a week, as on a full disk."`
 }
 

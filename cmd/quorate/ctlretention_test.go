@@ -20,6 +20,7 @@ func TestCtlRetentionSendsOneChangeAfterItsPreview(t *testing.T) {
 		`remove x`:                               `POST /api/v1/admin/retention?remove=x`,
 		`undo --tenant=a`:                        `POST /api/v1/admin/retention?tenant=a&undo=true`,
 		`end-grace --all-tenants`:                `POST /api/v1/admin/retention/end-grace?all_tenants=true`,
+		`end-grace --policy=a`:                   `POST /api/v1/admin/retention/end-grace?policy=a`,
 		`end-grace --tenant=a --dry-run`:         `GET /api/v1/admin/retention/end-grace?tenant=a`,
 	} {
 		asked, printed, err := ctl(t, answer, strings.Fields("retention "+command)...)

@@ -8,29 +8,70 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
 // purgeDelays names the usual reasons why due buckets stay; see rule 17 of docs/protocol.md.
 const purgeDelays = "purges and drops wait until the metadata leader has led for an hour, and until the first bucket of a new cluster or policy has ended"
 
+// graceOwners are the flags that say whose grace a command is about.
+type graceOwners struct {
+	Tenant     string `name:"tenant" xor:"tenants" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
+	Policy     string `name:"policy" xor:"tenants" nonempty:"" placeholder:"NAME" help:"A policy whose retention was shortened."`
+	AllTenants bool   `name:"all-tenants" xor:"tenants" help:"All tenants and policies. Any of them can keep a whole day."`
+}
+
+func (o graceOwners) parameters() url.Values {
+	if o.AllTenants {
+		return url.Values{"all_tenants": {"true"}}
+	}
+	return tenantOrPolicy(o.Tenant, o.Policy)
+}
+
+// tenantOrPolicy returns the parameter that names a tenant or a policy, if either is given.
+func tenantOrPolicy(tenant, policy string) url.Values {
+	switch {
+	case tenant != "":
+		return url.Values{"tenant": {tenant}}
+	case policy != "":
+		return url.Values{"policy": {policy}}
+	}
+	return url.Values{}
+}
+
+type ctlRetentionConfirm struct {
+	adminFlags
+	graceOwners
+}
+
+func (c *ctlRetentionConfirm) run(ctx context.Context, p process) error {
+	var done admin.Confirmed
+	if _, err := c.askRetention(ctx, p, http.MethodPost, "retention/confirm", c.parameters(), &done); err != nil {
+		return err
+	}
+	if c.Output == "json" {
+		return c.printOne(p, done)
+	}
+	lines := fieldLine("tenants", strings.Join(done.Tenants, ", ")) + fieldLine("policies", strings.Join(done.Policies, ", "))
+	result := "the changes are confirmed; their grace goes on"
+	if lines == "" {
+		result = "there is no change to confirm"
+	}
+	return writeAligned(p.stdout, lines+result+"\n")
+}
+
 type ctlRetentionEndGrace struct {
 	adminFlags
 	confirmation
-	Tenant     string `name:"tenant" xor:"tenants" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
-	AllTenants bool   `name:"all-tenants" xor:"tenants" help:"All tenants that have a grace. Any of them can keep a whole day."`
-	DryRun     bool   `name:"dry-run" xor:"preview" help:"Only show what would be deleted."`
-	NoPreview  bool   `name:"no-preview" xor:"preview" help:"Do not count what is deleted."`
+	graceOwners
+	DryRun    bool `name:"dry-run" xor:"preview" help:"Only show what would be deleted."`
+	NoPreview bool `name:"no-preview" xor:"preview" help:"Do not count what is deleted."`
 }
 
 func (c *ctlRetentionEndGrace) run(ctx context.Context, p process) error {
 	const path = "retention/end-grace"
-	whose := url.Values{}
-	if c.AllTenants {
-		whose.Set("all_tenants", "true")
-	} else if c.Tenant != "" {
-		whose.Set("tenant", c.Tenant)
-	}
+	whose := c.parameters()
 	var end admin.GraceEnd
 	if !c.NoPreview {
 		if _, err := c.askRetention(ctx, p, http.MethodGet, path, whose, &end); err != nil {
@@ -62,6 +103,10 @@ func (c *ctlRetentionEndGrace) printPreview(p process, end admin.GraceEnd) error
 	for _, name := range end.Tenants {
 		lines.WriteString(fieldLine("tenant", name))
 		lines.WriteString(cmp.Or(costLine("deletes", end.Hidden[name]), fieldLine("deletes", "unknown")))
+	}
+	for _, name := range end.Policies {
+		lines.WriteString(fieldLine("policy", name))
+		lines.WriteString(fieldLine("deletes", "up to "+counttext.Of(end.Days[name], "stored day", "stored days")))
 	}
 	if c.Output == "json" {
 		return writeAligned(p.stderr, lines.String())

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"time"
@@ -51,7 +50,7 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 	if err := f.readTenants(path); err != nil {
 		r.reject(problems.TenantsFile, err)
 	} else if path != "" || r.running.Cluster.HasRole("meta") {
-		r.report.Shared[problems.TenantsFile] = digest(fmt.Sprint(f.tenants.Limits, f.tenants.Policies, f.tenants.Tenants))
+		r.report.Shared[problems.TenantsFile] = digest(f.tenants.String())
 	}
 	safe, withheld := tenants.Withhold(f.tenants) // the metadata leader reports those as errors of the file
 	r.report.Doubts = append(safe.Doubts(), f.settings.Doubts()...)

@@ -179,6 +179,7 @@ func New(c Config) *API {
 func (a *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /api/v1/admin/meta/dump", a.meta.serveDump)
 	a.register(mux, a.retention.endpoints())
+	a.register(mux, leftoverAPI{a.retention.tenancy}.endpoints())
 	a.registerArchive(mux)
 	a.register(mux, endpoints{
 		"GET /api/v1/admin/problems":            a.watcher.problems,

@@ -78,6 +78,7 @@ func (a *retentionAPI) endpoints() endpoints {
 		"POST /api/v1/admin/retention":           a.change,
 		"GET /api/v1/admin/retention/end-grace":  a.previewGraceEnd,
 		"POST /api/v1/admin/retention/end-grace": a.endGrace,
+		"POST /api/v1/admin/retention/confirm":   a.confirm,
 	}
 }
 

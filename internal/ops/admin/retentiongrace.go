@@ -8,54 +8,89 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// GraceEnd is the end of the grace of some tenants, or its preview.
+// GraceEnd is the end of the grace of some tenants and policies, or its preview.
 type GraceEnd struct {
 	Tenants []string `json:"tenants"`
 	// Hidden is what they lose, by their names. Only a preview has it, as far as it can be counted.
-	Hidden map[string]*cardinality.Cost `json:"hidden,omitempty"`
+	Hidden   map[string]*cardinality.Cost `json:"hidden,omitempty"`
+	Policies []string                     `json:"policies,omitempty"`
+	// Days is the most that each policy loses. Only a preview has it.
+	Days map[string]int `json:"days,omitempty"`
 }
 
-// tenantsWithGrace returns the tenants that a request names. It rejects unknown parameters, so that a
-// guessed dry_run deletes nothing.
-func (a *retentionAPI) tenantsWithGrace(r *http.Request) (tenants []metasvc.Tenant, _ error) {
-	if err := r.ParseForm(); err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
+// graces are those that a request names.
+type graces struct {
+	tenants  []metasvc.Tenant
+	policies []*metasvc.Policy
+}
+
+// gracesOf returns the graces that a request names. That of a policy comes with all tenants, and with the
+// only tenant of a cluster without multi-tenancy.
+func (a *retentionAPI) gracesOf(r *http.Request) (g graces, _ error) {
+	name, value, err := onlyParameter(r, "tenant", "policy", "all_tenants")
+	if err != nil {
+		return g, err
 	}
-	for name, values := range r.Form {
-		known := name == "tenant" && values[0] != "" || name == "all_tenants" && values[0] == "true"
-		if !known || len(values) > 1 || len(r.Form) > 1 {
-			return nil, quorate.Errorf(quorate.Invalid, "the parameters are %q: give only tenant=NAME, or only all_tenants=true", r.Form.Encode())
-		}
+	if err := a.client.ConfirmMap(r.Context()); err != nil {
+		return g, err
 	}
-	if r.Form.Has("all_tenants") {
-		if err := a.client.ConfirmMap(r.Context()); err != nil {
-			return nil, err
+	switch name {
+	case "all_tenants":
+		if value != "true" {
+			return g, quorate.Errorf(quorate.Invalid, "the parameter all_tenants is %q, and must be true or absent", value)
 		}
-		tenants = a.client.Tenants() // also deleted ones, whose filters keep days while they can be recovered
-	} else {
-		t, err := a.find(r.Context(), r.Form.Get("tenant"))
+		// Deleted tenants too: their filters keep days while they can be recovered.
+		g = graces{a.client.Tenants(), a.client.Map().Policies()}
+	case "policy":
+		p, err := a.tenancy.Policy(value)
 		if err != nil {
-			return nil, err
+			return g, err
 		}
-		tenants = append(tenants, t)
+		g.policies = append(g.policies, p)
+	default:
+		t, err := a.find(r.Context(), value)
+		if err != nil {
+			return g, err
+		}
+		if g.tenants = append(g.tenants, t); !a.multiTenant {
+			g.policies = a.client.Map().Policies()
+		}
 	}
-	if tenants = slices.DeleteFunc(tenants, func(t metasvc.Tenant) bool { return !t.HasGrace() }); len(tenants) == 0 {
-		return nil, quorate.Errorf(quorate.Invalid, "there is no grace to end: only a tenant that has or had retention filters has one")
+	return g, nil
+}
+
+// endable returns those of a request's graces that exist.
+func (a *retentionAPI) endable(r *http.Request) (end graces, _ error) {
+	g, err := a.gracesOf(r)
+	if err != nil {
+		return end, err
 	}
-	return tenants, nil
+	end.tenants = slices.DeleteFunc(g.tenants, func(t metasvc.Tenant) bool { return !t.HasGrace() })
+	for _, p := range g.policies {
+		if a.client.Map().Format() >= clusterstate.GraceFormat && p.InGrace(a.now().UnixMilli()) {
+			end.policies = append(end.policies, p)
+		}
+	}
+	if len(end.tenants)+len(end.policies) == 0 {
+		return end, quorate.Errorf(quorate.Invalid,
+			"there is no grace to end: a tenant has one if it has or had a retention of its own or retention filters, and a policy for a week after it was shortened")
+	}
+	return end, nil
 }
 
 func (a *retentionAPI) previewGraceEnd(r *http.Request) (any, error) {
-	tenants, err := a.tenantsWithGrace(r)
+	g, err := a.endable(r)
 	if err != nil {
 		return nil, err
 	}
-	end := GraceEnd{Hidden: make(map[string]*cardinality.Cost)}
+	end := GraceEnd{Tenants: []string{}, Hidden: make(map[string]*cardinality.Cost), Days: make(map[string]int)}
 	var warnings []string
-	for _, t := range tenants {
+	for _, t := range g.tenants {
 		count := costCounter{reader: a.reader, tenant: t.ID}
 		if hidden, err := count.total(r.Context(), reader.CostQuestion{HiddenBy: &t}); err != nil {
 			warnings = append(warnings, fmt.Sprintf("tenant %q: %v", t.Name, err))
@@ -64,20 +99,75 @@ func (a *retentionAPI) previewGraceEnd(r *http.Request) (any, error) {
 		}
 		end.Tenants, warnings = append(end.Tenants, t.Name), append(warnings, count.warnings...)
 	}
-	return warned{end, warnings}, nil
+	for _, p := range g.policies {
+		end.Policies = append(end.Policies, p.Name)
+		end.Days[p.Name] = a.tenancy.PolicyShortening(p.ID, p.FormerRetention, p.Retention, a.now()).Days
+	}
+	return warned{end, append(warnings, a.leftRetentions(g)...)}, nil
+}
+
+// leftRetentions warns of the leftovers by which nothing is removed, even without a grace.
+func (a *retentionAPI) leftRetentions(g graces) (warnings []string) {
+	for _, l := range a.tenancy.Leftovers(registry.Whose{}) {
+		named := slices.ContainsFunc(g.tenants, func(t metasvc.Tenant) bool { return t.Name == l.Tenant }) ||
+			slices.ContainsFunc(g.policies, func(p *metasvc.Policy) bool { return p.Name == l.Policy })
+		if named && l.IsRetention() {
+			warnings = append(warnings, fmt.Sprintf("%v has left the tenants file, so it deletes nothing: run quorate ctl leftovers keep first", l))
+		}
+	}
+	return warnings
 }
 
 func (a *retentionAPI) endGrace(r *http.Request) (any, error) {
-	tenants, err := a.tenantsWithGrace(r)
+	g, err := a.endable(r)
 	if err != nil {
 		return nil, err
 	}
-	var end GraceEnd
-	for i, t := range tenants {
+	end := GraceEnd{Tenants: []string{}}
+	for i, t := range g.tenants {
 		if err := a.client.EndGrace(r.Context(), t.ID); err != nil {
-			return nil, fmt.Errorf("the grace of %d of %d tenants has ended: %w", i, len(tenants), err)
+			return nil, fmt.Errorf("the grace of %d of %d tenants has ended: %w", i, len(g.tenants), err)
 		}
 		end.Tenants = append(end.Tenants, t.Name)
 	}
-	return end, nil
+	for i, p := range g.policies {
+		if err := a.client.EndPolicyGrace(r.Context(), p); err != nil {
+			return nil, fmt.Errorf("the grace of %d tenants, and of %d of %d policies, has ended: %w", len(g.tenants), i, len(g.policies), err)
+		}
+		end.Policies = append(end.Policies, p.Name)
+	}
+	return warned{end, a.leftRetentions(g)}, nil
+}
+
+// Confirmed is the response of POST /api/v1/admin/retention/confirm. It names those that had an unconfirmed change.
+type Confirmed struct {
+	Tenants  []string `json:"tenants"`
+	Policies []string `json:"policies"`
+}
+
+func (a *retentionAPI) confirm(r *http.Request) (any, error) {
+	g, err := a.gracesOf(r)
+	if err != nil {
+		return nil, err
+	}
+	done, now := Confirmed{[]string{}, []string{}}, a.now().UnixMilli()
+	for _, t := range g.tenants {
+		if len(t.UnconfirmedChanges(now)) == 0 {
+			continue
+		}
+		if err := a.client.ConfirmRetention(r.Context(), t.ID, 0); err != nil {
+			return nil, fmt.Errorf("tenant %q: %w", t.Name, err)
+		}
+		done.Tenants = append(done.Tenants, t.Name)
+	}
+	for _, p := range g.policies {
+		if !p.HasUnconfirmedChange(now) {
+			continue
+		}
+		if err := a.client.ConfirmRetention(r.Context(), 0, p.ID); err != nil {
+			return nil, fmt.Errorf("policy %q: %w", p.Name, err)
+		}
+		done.Policies = append(done.Policies, p.Name)
+	}
+	return done, nil
 }

@@ -169,7 +169,7 @@ func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
 func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
 	name := r.FormValue("tenant")
 	if name == "" {
-		m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Limits != nil })
+		m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Complete || f.Limits != nil })
 		if m.Cluster != nil {
 			warnings = append(warnings, a.tenancy.StartTimestampWarnings(m.Cluster.Overrides)...)
 		}
@@ -237,11 +237,7 @@ func (tf tenantsFile) kept(has func(registry.File) bool) []string {
 // keptOf is kept for a tenant, which the file may call by an earlier name.
 func (tf tenantsFile) keptOf(t metasvc.Tenant, has func(registry.Tenant) bool) []string {
 	return tf.kept(func(f registry.File) bool {
-		for name := range t.Names() {
-			if has(f.Tenants[name]) {
-				return true
-			}
-		}
-		return false
+		_, entry := f.Of(&t)
+		return f.Complete || has(entry)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -279,6 +280,9 @@ func (w *watcher) look(ctx context.Context) {
 		w.purges = w.purges.Next(p.Now, maps.Keys(w.client.DuePurges(quorate.NodeID{})))
 	}
 	p.Purges, p.Holders, p.KeptFor = w.purges, w.client.Holders(), w.client.KeptFor()
+	for _, l := range (registry.Registry{Client: w.client}).Leftovers(registry.Whose{}) {
+		p.Leftovers = append(p.Leftovers, l.String())
+	}
 	found, short := problems.Find(p)
 	unsure := w.unsure(ctx, p, found)
 	if ctx.Err() != nil {

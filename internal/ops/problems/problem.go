@@ -99,6 +99,8 @@ type Picture struct {
 	Holders map[quorate.BucketID]string
 	// KeptFor is the result of metasvc.Client.KeptFor.
 	KeptFor map[quorate.PolicyID]time.Duration
+	// Leftovers are the settings that have left the tenants file, as the file had them.
+	Leftovers []string
 	// Moves returns the moves that the metadata leader still has to make. It is called only if they
 	// explain a problem. Nil means that there are none.
 	Moves func() []Move
@@ -164,6 +166,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.unopened()
 	f.seals()
 	f.settings()
+	f.leftovers()
 	f.capacity()
 	f.reports()
 	f.archive()

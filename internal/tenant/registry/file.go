@@ -24,14 +24,26 @@ const maxFileBytes = 8 << 20
 const maxAliasBytes = 128 << 20
 
 // File is the intended state of tenants, policies and limits. What it does not name stays
-// as it is.
+// as it is, unless the file is complete.
 type File struct {
+	// Complete means that the file is the whole truth; see Registry.Completed.
+	Complete bool
 	// Limits are those for all tenants. Nil means that the file does not have them.
 	Limits   []limits.Override
 	Policies map[string]map[string]string
 	Tenants  map[string]Tenant
 	// Ignored are the names of Mimir's limits that have no effect here.
 	Ignored []string
+}
+
+// String returns the text by which nodes compare their files. Unless the file is complete, it must be that
+// of the versions that know no such files.
+func (f File) String() string {
+	text := fmt.Sprint(f.Limits, f.Policies, f.Tenants)
+	if f.Complete {
+		text += " complete"
+	}
+	return text
 }
 
 // Tenant is the intended state of one tenant. An empty field stays as it is.
@@ -91,6 +103,8 @@ func ParseFile(name string, content []byte) (File, error) {
 	sections := p.section("", root)
 	for key, node := range sorted(sections) {
 		switch {
+		case key == "complete":
+			f.Complete = p.boolean(key, node)
 		case key == "limits":
 			f.Limits = p.limits(key, p.section(key, node), limits.HasNoEffect)
 		case key == "policies":
@@ -102,7 +116,7 @@ func ParseFile(name string, content []byte) (File, error) {
 				f.Tenants[tenant] = p.ofTenants(key+"."+tenant, values, tenant)
 			}
 		case key != "overrides" && !slices.Contains(foreign, key):
-			p.unknown(node, key, "limits", "policies", "tenants", "overrides")
+			p.unknown(node, key, "limits", "policies", "tenants", "overrides", "complete")
 		}
 	}
 	if node, there := sections["overrides"]; there {

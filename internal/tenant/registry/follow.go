@@ -2,9 +2,11 @@ package registry
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -39,13 +41,15 @@ type Follower struct {
 
 	// lastError is the error of the last pass. An error is logged when it lasts for more
 	// than one pass, and once.
-	lastError string
+	lastError error
 	logged    bool
 	// ignored are the limits of the file that were logged as having no effect, and warnings
 	// those about retentions.
 	ignored, warnings []string
 	// nameDoubts are the logged doubts about the names of tenants.
 	nameDoubts []string
+	// last is the content of the file at the last pass.
+	last File
 }
 
 // Run compares the cluster with the file until the context ends.
@@ -56,10 +60,12 @@ func (f *Follower) Run(ctx context.Context) {
 		next, err := waiting.ToTick(FollowEvery), error(nil)
 		switch {
 		case f.Path() == "":
+			f.noteWithoutFile(ctx)
 		case !f.Leads():
 			next = leadsEvery
 		default:
-			if err = f.pass(ctx); err != nil {
+			var settled bool
+			if settled, err = f.pass(ctx); !settled {
 				next = retryEvery
 			}
 		}
@@ -68,28 +74,31 @@ func (f *Follower) Run(ctx context.Context) {
 	}
 }
 
-// pass makes the changes that are missing.
-func (f *Follower) pass(ctx context.Context) error {
+// noteWithoutFile records that all settings have left the file, if the leader no longer has one.
+func (f *Follower) noteWithoutFile(ctx context.Context) {
+	if f.Leads() {
+		_ = f.Registry.noteOrigins(ctx, File{}, nil) // the next pass tries again
+	}
+}
+
+// pass makes the changes that are missing. It reports whether the next pass can wait.
+func (f *Follower) pass(ctx context.Context) (settled bool, _ error) {
 	path := f.Path()
 	file, err := ReadFile(path)
 	refused := err != nil
+	last := f.last
+	if f.last = file; file.Complete && !reflect.DeepEqual(file, last) {
+		return false, f.lastError // it may be half written, and would then remove the rest
+	}
 	if !refused {
-		var changed []string
-		before := f.Registry.tenantsOf(file)
-		changed, refused, err = f.Registry.Reconcile(ctx, file)
-		for _, what := range changed {
-			f.Logger.Info("tenants file applied", "path", path, "change", what)
-		}
-		if len(changed) > 0 {
-			f.warnOfShortenings(before, f.Registry.tenantsOf(file))
-		}
+		refused, err = f.apply(ctx, path, file)
 	}
 	if err == nil {
-		f.lastError, f.logged = "", false
+		f.lastError, f.logged = nil, false
 		f.warn(ctx, path, file)
-		return nil
+		return true, nil
 	}
-	lasts := err.Error() == f.lastError
+	lasts := f.lastError != nil && err.Error() == f.lastError.Error()
 	switch {
 	case !lasts || f.logged || ctx.Err() != nil:
 	case refused:
@@ -97,8 +106,25 @@ func (f *Follower) pass(ctx context.Context) error {
 	default:
 		f.Logger.Error("changes of the tenants file failed; all others are applied", "path", path, "err", err)
 	}
-	f.lastError, f.logged = err.Error(), lasts
-	return err
+	f.lastError, f.logged = err, lasts
+	return false, err
+}
+
+// apply brings the cluster into the state of a file, and records which settings are the file's.
+func (f *Follower) apply(ctx context.Context, path string, file File) (refused bool, _ error) {
+	wanted := f.Registry.Completed(file)
+	policies, tenants := f.Registry.Client.Map(), f.Registry.tenantsOf(wanted)
+	changed, refused, err := f.Registry.Reconcile(ctx, wanted)
+	if refused {
+		return true, err
+	}
+	for _, what := range changed {
+		f.Logger.Info("tenants file applied", "path", path, "change", what)
+	}
+	if len(changed) > 0 {
+		f.warnOfShortenings(tenants, f.Registry.tenantsOf(wanted))
+	}
+	return false, errors.Join(err, f.Registry.noteOrigins(ctx, file, policies))
 }
 
 // warnOfShortenings logs what the new retentions of tenants delete.

@@ -52,6 +52,7 @@ func (r Registry) PendingFilters(f File) map[string]time.Duration {
 // KeepsMore reports whether a file that is not applied may keep series that the stored filters let expire.
 // No duration of a policy can express that, since purges also work within its retention.
 func (r Registry) KeepsMore(f File) bool {
+	f = r.Completed(f)
 	for name, stored := range r.tenantsOf(f) {
 		want, asked := f.Tenants[name], stored
 		if general, err := config.ParseDuration(want.Retention); err == nil {

@@ -68,6 +68,14 @@ func (p *parser) text(at string, node *yaml.Node) string {
 	return ""
 }
 
+// boolean returns the value of a switch. One without a value is off.
+func (p *parser) boolean(at string, node *yaml.Node) (on bool) {
+	if text := p.text(at, node); text != "" && yaml.Unmarshal([]byte(strings.ToLower(text)), &on) != nil {
+		p.fail(node, at, fmt.Errorf("is %q, and must be true or false", text))
+	}
+	return on
+}
+
 // unknown reports a key that a section cannot have.
 func (p *parser) unknown(node *yaml.Node, at string, known ...string) {
 	p.fail(node, at, fmt.Errorf("is not a key of this section; known are %s", strings.Join(known, ", ")))
