@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/version"
+	"github.com/quorate/quorate/internal/base/httpclient"
 )
 
 // ctlTimeout limits one request. It is long because a seal waits for all replicas.
@@ -75,13 +75,13 @@ func (f *adminFlags) inherit(from ctlFlags) (err error) {
 	return err
 }
 
-// sendWithToken sends a request, with the token if there is one.
-func (f *adminFlags) sendWithToken(req *http.Request) (*http.Response, error) {
-	if f.token != "" {
-		req.Header.Set("Authorization", "Bearer "+f.token)
+// send sends a request, with the token if there is one.
+func (f *adminFlags) send(ctx context.Context, method string, target *url.URL) (*http.Response, error) {
+	req, err := httpclient.NewRequest(ctx, method, target, f.token, bytes.NewReader(f.body))
+	if err != nil {
+		return nil, err
 	}
-	req.Header.Set("User-Agent", version.UserAgent)
-	return http.DefaultClient.Do(req)
+	return httpclient.New(nil).Do(req)
 }
 
 // get requests data.
@@ -120,6 +120,8 @@ type adminAnswer struct {
 	code   int
 	status string
 	body   []byte
+	// redirect says how a redirect has made the request fail, or is empty.
+	redirect string
 }
 
 // nameAdminListener is the advice for a --url that ctl cannot use.
@@ -134,11 +136,7 @@ func (f *adminFlags) exchange(ctx context.Context, method, path string, paramete
 	}
 	target := f.URL.url().JoinPath("api/v1/admin", path)
 	target.RawQuery = parameters.Encode()
-	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(f.body))
-	if err != nil {
-		return adminAnswer{}, err
-	}
-	resp, err := f.sendWithToken(req)
+	resp, err := f.send(ctx, method, target)
 	switch {
 	case err == nil:
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -152,7 +150,7 @@ func (f *adminFlags) exchange(ctx context.Context, method, path string, paramete
 	if err := errors.Join(err, resp.Body.Close()); err != nil {
 		return adminAnswer{}, fmt.Errorf("read the response of %s: %w", target.Host, err)
 	}
-	return adminAnswer{target: target.Redacted(), code: resp.StatusCode, status: resp.Status, body: body}, nil
+	return adminAnswer{target: target.Redacted(), code: resp.StatusCode, status: resp.Status, body: body, redirect: httpclient.ExplainRedirect(resp)}, nil
 }
 
 // isUnknown reports whether the node does not know the path, as one of an earlier version.
@@ -166,16 +164,22 @@ func (a adminAnswer) data(p process) (json.RawMessage, error) {
 		Error    string          `json:"error"`
 		Warnings []string        `json:"warnings"`
 	}
+	if a.redirect != "" {
+		return nil, fmt.Errorf("%s returned %s: %s", a.target, a.status, a.redirect)
+	}
 	if a.isUnknown() {
 		return nil, fmt.Errorf("%s is not an admin listener, or its node is too old for this command (%s); upgrade it, or %s", a.target, a.status, nameAdminListener)
 	}
-	if err := json.Unmarshal(a.body, &answer); err != nil {
+	err := json.Unmarshal(a.body, &answer)
+	succeeded := a.code/100 == 2 && answer.Status == "success"
+	ofNode := succeeded || answer.Error != "" // a proxy or a login page may answer with JSON too
+	if err != nil || !ofNode {
 		return nil, fmt.Errorf("%s is not an admin listener, which ctl needs; %s. The response was %s: %.200s", a.target, nameAdminListener, a.status, strings.TrimSpace(string(a.body)))
 	}
 	if a.code == http.StatusUnauthorized {
 		return nil, fmt.Errorf("%s (ctl reads a token from --token-file or %s)", answer.Error, tokenVariable)
 	}
-	if answer.Status != "success" {
+	if !succeeded {
 		return nil, errors.New(answer.Error)
 	}
 	for _, text := range answer.Warnings {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/httpclient"
 )
 
 // readyTimeout is longer than the usual timeout of a probe. It ends probes without a
@@ -27,11 +30,7 @@ func (*ctlReady) Help() string {
 func (c *ctlReady) run(ctx context.Context, p process) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL.url().JoinPath("-/ready").String(), http.NoBody)
-	if err != nil {
-		return err
-	}
-	answer, err := c.sendWithToken(req)
+	answer, err := c.send(ctx, http.MethodGet, c.URL.url().JoinPath("-/ready"))
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("not ready: %w: if the node is running, %s", err, nameAdminListener)
 	}
@@ -41,11 +40,14 @@ func (c *ctlReady) run(ctx context.Context, p process) error {
 	defer answer.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(answer.Body, 4<<10))
 	if err != nil {
-		return fmt.Errorf("read the response of %s: %w", req.URL.Host, err)
+		return fmt.Errorf("read the response of %s: %w", c.URL.Host, err)
 	}
 	said := strings.TrimSpace(string(text))
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s returned %s: %s", req.URL.Host, answer.Status, said)
+		return fmt.Errorf("%s returned %s: %s", c.URL.Host, answer.Status, cmp.Or(httpclient.ExplainRedirect(answer), said))
+	}
+	if kind := answer.Header.Get("Content-Type"); strings.Contains(kind, "html") || strings.Contains(kind, "json") { // such as a login page
+		return fmt.Errorf("%s returned %s with %s, but a node answers in plain text; %s", c.URL.Host, answer.Status, kind, nameAdminListener)
 	}
 	_, err = fmt.Fprintln(p.stdout, said)
 	return err

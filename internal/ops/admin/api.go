@@ -208,7 +208,7 @@ func (a *API) Register(mux *http.ServeMux) {
 		"POST /api/v1/admin/tenants/rename":     a.tenants.renameTenant,
 		"POST /api/v1/admin/tenants/unalias":    a.tenants.dropAlias,
 		"POST /api/v1/admin/tenants/move":       a.tenants.moveTenant,
-		"GET /api/v1/admin/tenants/limits":      a.tenants.tenantLimits,
+		"GET /api/v1/admin/tenants/limits":      readOnly(a.tenants.tenantLimits, "limit"),
 		"POST /api/v1/admin/tenants/limits":     a.tenants.setLimits,
 		"GET /api/v1/admin/metrics":             a.metrics.list,
 		"GET /api/v1/admin/metrics/savings":     savingsAPI{a.retention, a.metrics.reports}.advise,
@@ -270,6 +270,19 @@ func (a *API) registerArchive(mux *http.ServeMux) {
 
 // endpoints has what serves each pattern.
 type endpoints map[string]func(*http.Request) (any, error)
+
+// readOnly serves the GET of a path whose POST makes a change, and rejects the parameters of that
+// change. After a redirect, clients repeat a POST as a GET, and would take its success for the change.
+func readOnly(serve func(*http.Request) (any, error), changing ...string) func(*http.Request) (any, error) {
+	return func(r *http.Request) (any, error) {
+		for _, name := range changing {
+			if r.FormValue(name) != "" {
+				return nil, quorate.Errorf(quorate.Invalid, "nothing was changed: the parameter %s needs a POST, but a GET has arrived, as after a redirect", name)
+			}
+		}
+		return serve(r)
+	}
+}
 
 func (a *API) register(mux *http.ServeMux, all endpoints) {
 	for pattern, serve := range all {

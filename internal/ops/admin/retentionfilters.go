@@ -73,7 +73,7 @@ type retentionAPI struct {
 
 func (a *retentionAPI) endpoints() endpoints {
 	return endpoints{
-		"GET /api/v1/admin/retention":            a.show,
+		"GET /api/v1/admin/retention":            readOnly(a.show, "add", "remove", "replace", "retention", "undo"),
 		"GET /api/v1/admin/retention/preview":    a.servePreview,
 		"POST /api/v1/admin/retention":           a.change,
 		"GET /api/v1/admin/retention/end-grace":  a.previewGraceEnd,

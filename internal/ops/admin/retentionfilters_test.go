@@ -60,6 +60,21 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	ask("GET retention", http.StatusOK, `"buckets_in_grace":0,`)
 }
 
+func TestAChangeThatArrivesAsAGetIsRejected(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	for _, path := range []string{
+		"retention?add=slo:2y", "retention?remove=slo", "retention?replace=true", "retention?retention=5d", "retention?undo=true",
+		"tenants/limits?all=true&limit=ingestion_rate=5",
+	} {
+		status, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/"+path, nil)
+		require.Equal(t, http.StatusBadRequest, status, path)
+		require.Contains(t, text, "needs a POST", path)
+	}
+	n.Operate(t, http.MethodGet, "retention", nil)
+	n.Operate(t, http.MethodGet, "tenants/limits?all=true", nil)
+}
+
 func TestMultiTenancyNeedsTheTenantsName(t *testing.T) {
 	t.Parallel()
 	settings := testserver.Settings(t.TempDir())

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/storage/remote"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -67,8 +68,6 @@ func (a answer) isFinal() bool {
 }
 
 const (
-	// maxRedirects is the limit of Go's client.
-	maxRedirects = 10
 	// maxRetryAfter keeps a wrong header from stopping a forwarder for good.
 	maxRetryAfter = time.Hour
 	// quotedBytes is how much of a response is shown to people. Up to drainedBytes are read, so
@@ -91,18 +90,9 @@ func newEndpoint(name string, c *Target) (*endpoint, error) {
 		return nil, fmt.Errorf("the client for remote write has the unknown type %T", writer)
 	}
 	if c.HTTPClientConfig.FollowRedirects {
-		upstream.Client.CheckRedirect = keepPost
+		upstream.Client.CheckRedirect = httpclient.KeepMethod
 	}
 	return &endpoint{client: upstream.Client, url: c.URL.String(), timeout: time.Duration(c.RemoteTimeout), chosen: c.chosenMessage}, nil
-}
-
-// keepPost follows only the redirects that repeat the request. After 301, 302 and 303, Go's
-// client sends a GET without the samples, and a login page answers that with 200.
-func keepPost(next *http.Request, before []*http.Request) error {
-	if next.Method != http.MethodPost || len(before) >= maxRedirects {
-		return http.ErrUseLastResponse
-	}
-	return nil
 }
 
 // post sends a request once. attempt is the number of earlier ones with this body.
@@ -155,8 +145,8 @@ func answerOf(r *http.Response) answer {
 		a.written = written
 	}
 	a.why = "server returned HTTP status " + r.Status
-	if to, err := r.Location(); err == nil && r.StatusCode/100 == 3 {
-		a.why += ": the redirect to " + withoutSecrets(to) + " is not followed; correct url"
+	if r.StatusCode/100 == 3 && r.Header.Get("Location") != "" {
+		a.why += ": " + httpclient.ExplainRedirect(r)
 	} else if words := strings.Fields(strings.ToValidUTF8(string(text), "")); len(words) > 0 {
 		a.why += ": " + strings.Join(words, " ")
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpclient"
 )
 
 // defaultSamplesPerSend is larger than Prometheus' default, since a forwarder sends one request
@@ -89,9 +89,5 @@ func Endpoint(text string) string {
 	if err != nil {
 		return "" // a later version has written it
 	}
-	return withoutSecrets(c.URL.URL)
-}
-
-func withoutSecrets(u *url.URL) string {
-	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
+	return httpclient.WithoutSecrets(c.URL.URL)
 }

@@ -218,6 +218,9 @@ func (d *deleter) ask(ctx context.Context, e *Endpoint, client *http.Client, pat
 	if resp.StatusCode/100 != 2 {
 		return cluster, statusError(resp)
 	}
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxErrorText)) // otherwise the connection is not reused
+	// A deletion is answered without a body, unlike a request that has met a login page.
+	if n, _ := io.CopyN(io.Discard, resp.Body, maxErrorText); n > 0 && path == deletePath {
+		return cluster, fmt.Errorf("%w: the server returned %s with a page of %q, which confirms no deletion", errPermanent, resp.Status, resp.Header.Get("Content-Type"))
+	}
 	return cluster, nil
 }

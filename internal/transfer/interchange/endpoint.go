@@ -2,6 +2,7 @@ package interchange
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/base/httperror"
-	"github.com/quorate/quorate/internal/base/version"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -70,7 +71,7 @@ func (e *Endpoint) client(connections int) *http.Client {
 		// Bodies are already compressed with snappy.
 		DisableCompression: true,
 	}
-	return &http.Client{Transport: transport}
+	return httpclient.New(transport)
 }
 
 // newRequest returns a POST request with a body, compressed with snappy, for a path of
@@ -96,13 +97,9 @@ func (e *Endpoint) newForm(ctx context.Context, path string, form url.Values) (*
 
 // post returns a POST request with the tenant's header.
 func (e *Endpoint) post(ctx context.Context, path string, body io.Reader) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.URL.JoinPath(path).String(), body)
+	req, err := httpclient.NewRequest(ctx, http.MethodPost, e.URL.JoinPath(path), e.Token, body)
 	if err != nil {
 		return nil, err
-	}
-	req.Header.Set("User-Agent", version.UserAgent)
-	if e.Token != "" && e.URL.User == nil {
-		req.Header.Set("Authorization", "Bearer "+e.Token)
 	}
 	if e.Tenant != "" {
 		req.Header.Set(e.headerName(), e.Tenant)
@@ -144,7 +141,7 @@ func statusError(resp *http.Response) *StatusError {
 		text = append(text, "..."...)
 	}
 	return &StatusError{
-		Code: resp.StatusCode, Text: strings.TrimSpace(string(text)),
+		Code: resp.StatusCode, Text: cmp.Or(httpclient.ExplainRedirect(resp), strings.TrimSpace(string(text))),
 		RetryAfter: httperror.RetryAfter(resp.Header, mostRetryAfter), knowsDeltas: resp.Header.Get(writepath.DeltasHeader) != "",
 	}
 }

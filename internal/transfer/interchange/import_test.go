@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -374,6 +376,30 @@ func TestImportNamesWhatIsWrongWithTheServer(t *testing.T) {
 			_, err := Import(t.Context(), ImportConfig{Endpoint: r.endpoint(), Paths: blocks[1:2]})
 			if err == nil || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "http://receiver") {
 				t.Errorf("the error is %v, want %q", err, c.says)
+			}
+		})
+	}
+}
+
+func TestImportFollowsOnlyTheRedirectsThatKeepItsSamples(t *testing.T) {
+	_, blocks := threeBlocks(t)
+	for status, keeps := range map[int]bool{301: false, 302: false, 303: false, 307: true, 308: true} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			r := &receiver{answer: func(_ int, req *http.Request, w http.ResponseWriter) bool {
+				if req.URL.Path != writePath {
+					http.Redirect(w, req, writePath, status)
+				}
+				return req.URL.Path != writePath
+			}}
+			server := httptest.NewServer(r)
+			defer server.Close()
+			proxy := &url.URL{Scheme: "http", Host: server.Listener.Addr().String(), Path: "/proxy"}
+			_, err := Import(t.Context(), ImportConfig{Endpoint: Endpoint{URL: proxy}, Paths: blocks[1:2]})
+			switch {
+			case keeps && err == nil:
+				wantEqual(t, r.contents(t), readBlocks(t, math.MinInt64, math.MaxInt64, blocks[1:2]))
+			case keeps, err == nil, !strings.Contains(err.Error(), "is not followed"):
+				t.Errorf("the error is %v", err)
 			}
 		})
 	}

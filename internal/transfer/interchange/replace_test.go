@@ -333,6 +333,22 @@ func TestNothingIsDeletedFromAnotherCluster(t *testing.T) {
 	}
 }
 
+func TestALoginPageConfirmsNoDeletion(t *testing.T) {
+	block := writeBlock(t, t.TempDir(), noon, noon+hour, []series{{named("up", "job", "a"), floats(noon, minute, 60, func(int) float64 { return 2 })}})
+	s := newStore(t)
+	s.put(named("up", "job", "a"), noon, 60, 1)
+	s.answer = func(n int, r *http.Request, w http.ResponseWriter) bool {
+		if r.URL.Path != deletePath || r.ContentLength == 0 { // the session ends after the check of the listener
+			return s.serve(n, r, w)
+		}
+		_, _ = w.Write([]byte("<html>Sign in</html>"))
+		return true
+	}
+	if _, err := Import(t.Context(), s.replacing(block)); err == nil || !strings.Contains(err.Error(), "confirms no deletion") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestReplaceWantsAnAdminListener(t *testing.T) {
 	_, blocks := threeBlocks(t)
 	r := &receiver{answer: failing(0, http.StatusServiceUnavailable)}
