@@ -63,7 +63,7 @@ func (f *finder) pendingRuleFiles(invalid map[string]Problem) {
 		ID: "rulefiles/pending", Level: Mending, What: "Changed rule files are not in effect yet", Effect: "The rules that were stored last apply on all nodes.",
 		Todo: "There is nothing to do. A change may take a few minutes to reach all nodes.", Command: "quorate ctl nodes list",
 	}
-	versions := make(map[string][]string) // the nodes by digest
+	versions := make(fileVersions)
 	var example string
 	var latest time.Time
 	overdue := false
@@ -91,7 +91,7 @@ func (f *finder) pendingRuleFiles(invalid map[string]Problem) {
 	p.Effect += example
 	p.Self = fmt.Sprintf("The metadata leader, %s, stores its files when a majority of all nodes has the same.", f.Leader.Name)
 	if len(versions) > 1 {
-		p.What, p.Self = "The nodes have different rule files", p.Self+" The versions are on: "+ruleVersions(versions)+"."
+		p.What, p.Self = "The nodes have different rule files", p.Self+" The versions are on: "+strings.Join(versions.groups(" (no ruler.directory)"), "; ")+"."
 	} else if len(p.Nodes) == 0 {
 		return
 	}
@@ -99,18 +99,4 @@ func (f *finder) pendingRuleFiles(invalid map[string]Problem) {
 		p.Level, p.Todo = Attention, "Start all nodes, and give them the same files in ruler.directory. A ConfigMap that is mounted with subPath never changes."
 	}
 	f.add(p)
-}
-
-// ruleVersions lists which nodes have the same files.
-func ruleVersions(versions map[string][]string) string {
-	var list []string
-	for digest, nodes := range versions {
-		text := and(nodes)
-		if digest == "" {
-			text += " (no ruler.directory)"
-		}
-		list = append(list, text)
-	}
-	slices.Sort(list)
-	return strings.Join(list, "; ")
 }

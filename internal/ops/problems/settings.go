@@ -153,11 +153,7 @@ func (f *finder) differingSettings(shared nodeGroups) {
 		if len(digests) < 2 {
 			continue
 		}
-		var groups []string
-		for _, nodes := range digests {
-			groups = append(groups, and(nodes))
-		}
-		slices.Sort(groups)
+		groups := fileVersions(digests).groups("")
 		f.add(Problem{
 			ID: "settings/differ/" + name, Level: Attention, Nodes: shared.nodes(name), What: "The nodes differ in their " + name,
 			Effect: "One version is on " + strings.Join(groups, "; another on ") + ". Which applies depends on the node that leads or does the work.",

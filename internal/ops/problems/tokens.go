@@ -19,32 +19,24 @@ const tokensSpreadWithin = 3 * time.Minute
 
 // tokens adds a problem if the nodes do not accept the same tokens.
 func (f *finder) tokens() {
-	var (
-		groups  []string // each lists the nodes with one digest
-		groupOf = make(map[string]int)
-		changed time.Time
-	)
+	versions := make(fileVersions)
+	var changed time.Time
 	for _, n := range f.Map.Nodes() {
 		r, known := f.Reports[n.ID]
 		if !known {
 			continue
 		}
-		if at, seen := groupOf[r.Tokens.Digest]; seen {
-			groups[at] += ", " + n.ID.Name
-		} else {
-			groupOf[r.Tokens.Digest] = len(groups)
-			groups = append(groups, n.ID.Name)
-		}
+		versions[r.Tokens.Digest] = append(versions[r.Tokens.Digest], n.ID.Name)
 		if r.Tokens.Since.After(changed) {
 			changed = r.Tokens.Since
 		}
 	}
-	if len(groups) < 2 {
+	if len(versions) < 2 {
 		return
 	}
 	p := Problem{
 		ID: "tokens/differ", Level: Attention, What: "The nodes have different tokens files",
-		Effect: "A token may work on only some nodes, and Prometheus drops samples after a 401. These groups differ: (" + strings.Join(groups, ") and (") + ").",
+		Effect: "A token may work on only some nodes, and Prometheus drops samples after a 401. These groups differ: (" + strings.Join(versions.groups(""), ") and (") + ").",
 		Todo:   "Give all nodes the same access.tokens_file and secrets. The command lists the tokens of one node.", Command: "quorate ctl tokens list",
 	}
 	if f.Now.Sub(changed) < tokensSpreadWithin {
