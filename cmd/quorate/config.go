@@ -50,7 +50,7 @@ func (c *configCheck) run(_ context.Context, p process) error {
 	if err != nil {
 		return err
 	}
-	for _, doubt := range settings.Doubts() {
+	for _, doubt := range append(settings.Doubts(), settings.PatternWarnings()...) {
 		if _, err := fmt.Fprintln(p.stderr, doubt); err != nil {
 			return err
 		}
@@ -58,7 +58,11 @@ func (c *configCheck) run(_ context.Context, p process) error {
 	if err := checkPeerTLS(&settings, p.stderr); err != nil {
 		return err
 	}
-	if _, err := node.ReadTokens(&settings); err != nil {
+	tokens, err := node.ReadTokens(&settings)
+	if err != nil {
+		return err
+	}
+	if err := warnOfFile(p.stderr, tokens.Path, tokens.PatternWarnings()); err != nil {
 		return err
 	}
 	if err := node.CheckStores(&settings); err != nil {
@@ -69,16 +73,24 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		if err != nil {
 			return err
 		}
-		for _, doubt := range append(doubtsOf(content), content.NameDoubts(settings.MultiTenancy.Enabled, nil)...) {
-			if _, err := fmt.Fprintf(p.stderr, "%s: %s\n", file, doubt); err != nil {
-				return err
-			}
+		warnings := slices.Concat(doubtsOf(content), content.NameDoubts(settings.MultiTenancy.Enabled, nil), content.PatternWarnings())
+		if err := warnOfFile(p.stderr, file, warnings); err != nil {
+			return err
 		}
 	}
 	if err := node.CheckRuleFiles(&settings); err != nil {
 		return err
 	}
 	return printSettings(p.stdout, c.File, config.Changes(config.Default(), settings))
+}
+
+func warnOfFile(w io.Writer, file string, warnings []string) error {
+	for _, warning := range warnings {
+		if _, err := fmt.Fprintf(w, "%s: %s\n", file, warning); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkPeerTLS fails for certificates that prevent a start, and warns of those that other nodes would reject.

@@ -101,6 +101,7 @@ func newReloader(webConfig string, live *config.Live, o Options, status *status)
 	}
 	r := &reloader{live: live, options: o, status: status, metrics: metrics, webConfig: webConfig, servesTLS: config.WebConfigHasTLS(webConfig)}
 	r.noteReload() // the settings have just been read
+	r.warnOfPatterns()
 	return r, nil
 }
 
@@ -138,6 +139,7 @@ func (r *reloader) reload() (config.Reload, error) {
 	}
 	r.noteReload()
 	r.options.Logger.Info("configuration reloaded", "changed", len(done.Changed))
+	r.warnOfPatterns()
 	for _, c := range done.Changed {
 		r.options.Logger.Info("setting changed", "setting", c.Setting, "from", c.From, "to", c.To)
 	}
@@ -150,6 +152,12 @@ func (r *reloader) reload() (config.Reload, error) {
 func (r *reloader) noteReload() {
 	r.metrics.note(configName, nil, r.options.Now())
 	r.metrics.succeeded.Set(float64(r.options.Now().UnixMilli()) / 1000)
+}
+
+func (r *reloader) warnOfPatterns() {
+	if warnings := r.live.Current().PatternWarnings(); len(warnings) > 0 {
+		r.options.Logger.Warn("patterns in the configuration may not match what is meant", "reasons", warnings)
+	}
 }
 
 // applySettings applies reloaded settings. After an error nothing has changed.

@@ -11,10 +11,12 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/prometheus/common/model"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/query/patternlint"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -86,7 +88,8 @@ func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := forward.ParseTarget(string(text)); err != nil {
+	target, err := forward.ParseTarget(string(text))
+	if err != nil {
 		return nil, fmt.Errorf("%w; the shortest valid file is the line url: https://example.com/api/v1/write", err)
 	}
 	command.Text = string(text)
@@ -102,7 +105,8 @@ func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	return nil, a.client.SetForwarder(r.Context(), command)
+	warnings := patternlint.About("write_relabel_configs", patternlint.Relabel(target.WriteRelabelConfigs, model.MetricNameLabel)...)
+	return warned{nil, warnings}, a.client.SetForwarder(r.Context(), command)
 }
 
 func (a *forwarderAPI) removeForwarder(r *http.Request) (any, error) {

@@ -221,6 +221,7 @@ func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange
 		return !sameGeneral && t.Retention != "" || !sameFilters && t.Filters != nil
 	})
 	warnings = append(warnings, a.tenancy.RetentionWarning(after))
+	warnings = append(warnings, registry.FilterWarnings(after.RetentionFilters)...)
 	if len(after.RetentionFilters) == 0 { // then parts of buckets expire too, which the preview does not count
 		warnings = append(warnings, a.tenancy.TenantShortening(before, after.Retention, a.now()).String())
 	}

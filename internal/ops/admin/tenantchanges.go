@@ -173,14 +173,23 @@ func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
 		if m.Cluster != nil {
 			warnings = append(warnings, a.tenancy.StartTimestampWarnings(m.Cluster.Overrides)...)
 		}
-		return warned{listLimits(m, nil), warnings}, nil
+		return warnedLimits(listLimits(m, nil), warnings), nil
 	}
 	t, err := a.tenancy.Find(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
 	warnings := a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })
-	return warned{listLimits(a.client.Map(), registry.OwnLimits(t)), append(warnings, a.tenancy.StartTimestampWarnings(t.Overrides)...)}, nil
+	return warnedLimits(listLimits(a.client.Map(), registry.OwnLimits(t)), append(warnings, a.tenancy.StartTimestampWarnings(t.Overrides)...)), nil
+}
+
+// warnedLimits returns limits with some warnings, and those about their patterns.
+func warnedLimits(list []Limit, warnings []string) warned {
+	overrides := make([]limits.Override, len(list))
+	for i, l := range list {
+		overrides[i] = limits.Override{Name: l.Name, Value: string(l.Value)}
+	}
+	return warned{list, append(warnings, limits.PatternWarnings(overrides)...)}
 }
 
 // setLimits changes limits of a tenant, or of all tenants, and lists them. Each parameter

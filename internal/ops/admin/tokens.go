@@ -71,9 +71,9 @@ func (a *tokenAPI) listToken(t *metasvc.Token) Token {
 }
 
 func (a *tokenAPI) list(*http.Request) (any, error) {
-	list := []Token{}
+	list, warnings := []Token{}, []string(nil)
 	for _, t := range a.client.Map().Tokens() {
-		list = append(list, a.listToken(t))
+		list, warnings = append(list, a.listToken(t)), append(warnings, access.PatternWarnings(t.TokenSpec)...)
 	}
 	file := a.tokensFile.State()
 	for _, t := range file.Tokens() {
@@ -81,7 +81,7 @@ func (a *tokenAPI) list(*http.Request) (any, error) {
 		l.Tenants, l.Created, l.File = append(l.Tenants, t.TenantNames...), "", file.Path
 		list = append(list, l)
 	}
-	return list, nil
+	return warned{list, append(warnings, file.PatternWarnings()...)}, nil
 }
 
 // createToken creates a token without selectors.
@@ -111,10 +111,14 @@ func (a *tokenAPI) createConfinedToken(r *http.Request) (any, error) {
 	}
 	spec.Selectors = confinement.Filter.Selectors()
 	created, err := a.create(r.Context(), spec)
-	if err != nil || a.required() {
-		return created, err
+	if err != nil {
+		return nil, err
 	}
-	return warned{created, []string{"tokens are not required, so a client that sends none still reads and writes all series; set access.required"}}, nil
+	warnings := access.PatternWarnings(spec)
+	if !a.required() {
+		warnings = append(warnings, "tokens are not required, so a client that sends none still reads and writes all series; set access.required")
+	}
+	return warned{created, warnings}, nil
 }
 
 // create stores a token and returns it with its secret, which is not stored.

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/query/patternlint"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/retention"
@@ -40,7 +41,7 @@ type Tenant struct {
 
 // filterFor returns the retention filter for some metrics.
 func filterFor(metrics []string, keep time.Duration) retention.Filter {
-	if exact := fmt.Sprintf("{__name__=%q}", metrics[0]); len(metrics) == 1 && registry.CheckLiterals(exact) == nil {
+	if exact := fmt.Sprintf("{__name__=%q}", metrics[0]); len(metrics) == 1 && patternlint.RegexpAsText(exact) == nil {
 		return retention.Filter{Selector: exact, Keep: keep}
 	}
 	return retention.Filter{Selector: fmt.Sprintf("{__name__=~%q}", regexpFor(metrics...)), Keep: keep}

@@ -45,7 +45,16 @@ func newLiveFile(config Config) *LiveFile {
 func (l *LiveFile) State() FileState { return *l.state.Load() }
 
 // Use puts a file into effect. Run then follows its path.
-func (l *LiveFile) Use(file File) { l.state.Store(&FileState{File: file, Since: l.now()}) }
+func (l *LiveFile) Use(file File) {
+	l.state.Store(&FileState{File: file, Since: l.now()})
+	l.warn(file)
+}
+
+func (l *LiveFile) warn(file File) {
+	if warnings := file.PatternWarnings(); len(warnings) > 0 {
+		l.logger.Warn("selectors in the tokens file may not match what is meant", "path", file.Path, "reasons", warnings)
+	}
+}
 
 // Run follows changes of the file until the context ends.
 func (l *LiveFile) Run(ctx context.Context) {
@@ -72,6 +81,7 @@ func (l *LiveFile) poll(last FileState) FileState {
 		l.logger.Error("the tokens file is invalid; its last valid tokens still apply", "err", next.Err)
 	} else {
 		l.logger.Info("tokens file reloaded", "path", next.Path, "tokens", len(next.tokens))
+		l.warn(next.File)
 	}
 	return next
 }

@@ -54,3 +54,18 @@ func TestOnlyAValidAndStableFileChangesTheTokens(t *testing.T) {
 	require.Empty(t, accepted(2))
 	require.NotContains(t, b.log.String(), "hush")
 }
+
+func TestADoubtfulSelectorIsLoggedWhenItComesIntoForce(t *testing.T) {
+	b, dir := newBench(t), t.TempDir()
+	content := func(selector string) string {
+		return "tokens: {guests: {secret: " + fileSecret + ", scopes: [read], all_tenants: true, selectors: ['" + selector + "']}}"
+	}
+	b.File().Use(readTokens(t, dir, content(`{ns!="vault-.*"}`)))
+	require.Contains(t, b.log.String(), "takes no regular expression")
+	save(t, dir, "tokens.yml", content(`{ns!~"vault-*"}`))
+	var last FileState
+	for range 5 {
+		last = b.File().poll(last)
+	}
+	require.Equal(t, 1, strings.Count(b.log.String(), "* only repeats"))
+}

@@ -65,6 +65,11 @@ func (list BlockedQueries) Match(q Query) *BlockedQuery {
 	return nil
 }
 
+// hasTimes reports whether the entry has a condition on the times of a query.
+func (b *BlockedQuery) hasTimes() bool {
+	return b.RangeLongerThan != 0 || b.StepShorterThan != 0 || bool(b.Unaligned)
+}
+
 func (b *BlockedQuery) matchesTimes(q Query) bool {
 	step := q.Step.Milliseconds()
 	return (b.RangeLongerThan == 0 || q.End.Sub(q.Start) > time.Duration(b.RangeLongerThan)) &&
@@ -103,7 +108,7 @@ func (b *BlockedQuery) decode(node *yaml.Node) error {
 		return err
 	}
 	b.Pattern = strings.TrimSpace(b.Pattern) // a block scalar ends with a line break
-	if b.Pattern == "" && b.RangeLongerThan == 0 && b.StepShorterThan == 0 && !b.Unaligned {
+	if b.Pattern == "" && !b.hasTimes() {
 		return errors.New("it has no pattern")
 	}
 	if b.formatted = format(b.Pattern); b.Regex {

@@ -3,18 +3,17 @@ package registry
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/query/patternlint"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -39,7 +38,7 @@ func ParseFilter(text string) (Filter, error) {
 	if strings.Count(text, ":") > 1 && !strings.Contains(text, "}") { // slo:burn_rate:30d may be a name without a duration
 		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q is ambiguous: write a name with colons in braces, as in %v", text, f)
 	}
-	if err := CheckLiterals(f.Selector); err != nil {
+	if err := patternlint.RegexpAsText(f.Selector); err != nil {
 		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q: %w", text, err)
 	}
 	doubt := config.DoubtRetention(duration)
@@ -49,23 +48,12 @@ func ParseFilter(text string) (Filter, error) {
 	return Filter{f, doubt}, nil
 }
 
-// CheckLiterals rejects a selector that has = or != before what looks like a regular expression.
-// Its filter would not keep the series that it is meant for.
-func CheckLiterals(selector string) error {
-	matchers, err := new(retention.Selectors).Matchers(selector)
-	if err != nil {
-		return err
+// FilterWarnings returns the likely mistakes in the selectors of some filters.
+func FilterWarnings(filters []retention.Filter) (warnings []string) {
+	for _, f := range filters {
+		warnings = append(warnings, patternlint.About(fmt.Sprintf("the filter %v", f), patternlint.Selector(f.Selector)...)...)
 	}
-	regexpTypes := map[labels.MatchType]labels.MatchType{labels.MatchEqual: labels.MatchRegexp, labels.MatchNotEqual: labels.MatchNotRegexp}
-	for _, m := range matchers {
-		meant, literal := regexpTypes[m.Type]
-		alternatives := m.Name == model.MetricNameLabel && strings.Contains(m.Value, "|")
-		if literal && (alternatives || strings.Contains(m.Value, ".*") || strings.Contains(m.Value, ".+")) {
-			return fmt.Errorf("%v takes no regular expression: write %v, or %v for exactly this text", m.Type,
-				&labels.Matcher{Type: meant, Name: m.Name, Value: m.Value}, &labels.Matcher{Type: meant, Name: m.Name, Value: regexp.QuoteMeta(m.Value)})
-		}
-	}
-	return nil
+	return warnings
 }
 
 // OverruledWarning is the warning for a filter that decides the retention of none of its series.

@@ -50,6 +50,8 @@ type Follower struct {
 	nameDoubts []string
 	// last is the content of the file at the last pass.
 	last File
+	// patternWarnings are the logged warnings about selectors and patterns.
+	patternWarnings []string
 }
 
 // Run compares the cluster with the file until the context ends.
@@ -155,6 +157,11 @@ func (f *Follower) warn(ctx context.Context, path string, file File) {
 		f.Logger.Warn("names in the tenants file may be misspelt", "path", path, "reasons", doubts)
 	}
 	f.nameDoubts = doubts
+	patterns := file.PatternWarnings()
+	if len(patterns) > 0 && !slices.Equal(f.patternWarnings, patterns) {
+		f.Logger.Warn("patterns in the tenants file may not match what is meant", "path", path, "reasons", patterns)
+	}
+	f.patternWarnings = patterns
 	var warnings []string
 	for _, name := range slices.Sorted(maps.Keys(file.Tenants)) {
 		if file.Tenants[name].Retention == "" {

@@ -3,10 +3,18 @@ package registry
 import (
 	"context"
 	"log/slog"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 // A node that starts waits only seconds for its file to be applied.
@@ -28,4 +36,20 @@ func TestANewLeaderReadsTheFileAtOnce(t *testing.T) {
 			t.Errorf("the file is read %v after the election", late)
 		}
 	})
+}
+
+func TestADoubtfulPatternOfTheFileIsAppliedAndLoggedOnce(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "tenants.yml")
+	require.NoError(t, os.WriteFile(path, []byte("limits: {drop_labels: ['pod_*']}"), 0o600))
+	leader := metatest.NewCluster(t)
+	leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+	var log strings.Builder
+	f := Follower{
+		Registry: openRegistry(t, leader), Path: func() string { return path }, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	}
+	for range 2 {
+		require.NoError(t, f.pass(t.Context()))
+	}
+	require.Len(t, f.Registry.Client.Map().Cluster.Overrides, 1)
+	require.Equal(t, 1, strings.Count(log.String(), "takes no pattern"))
 }
