@@ -260,6 +260,17 @@ groups:
       description: "{{ $value | humanizePercentage }} of the samples of tenant {{ or $labels.tenant \"(one without metrics of its own)\" }} are over a limit or invalid."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratetenantrefused
 
+  - alert: QuorateSeriesLimitNear
+    expr: |
+      sum by (cluster, tenant, selector) (quorate_tenant_limit_active_series)
+        / max by (cluster, tenant, selector) (quorate_tenant_limit_max_series) >= 0.9
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A tenant or a team is near its limit of series.
+      description: "Tenant {{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its limit for {{ or $labels.selector \"all series\" }}."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateserieslimitnear
+
   # The lowest value is the heap just after a garbage collection: what is really in use.
   - alert: QuorateMemoryShort
     expr: min_over_time(go_memstats_heap_alloc_bytes{job=~".*quorate.*"}[15m]) / go_gc_gomemlimit_bytes{job=~".*quorate.*"} > 0.8

@@ -451,6 +451,25 @@ tests:
         summary: Samples of a tenant are rejected.
         description: "10% of the samples of tenant team-a are over a limit or invalid."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratetenantrefused
+# Only the sum over both leaders is near the team's limit, and the tenant is far from its own.
+- name: QuorateSeriesLimitNear
+  interval: 1m
+  input_series:
+  - {series: 'quorate_tenant_limit_active_series{instance="a", tenant="shared", selector="{team=\"a\"}"}', values: '50x30'}
+  - {series: 'quorate_tenant_limit_active_series{instance="b", tenant="shared", selector="{team=\"a\"}"}', values: '45x30'}
+  - {series: 'quorate_tenant_limit_max_series{instance="a", tenant="shared", selector="{team=\"a\"}"}', values: '100x30'}
+  - {series: 'quorate_tenant_limit_max_series{instance="b", tenant="shared", selector="{team=\"a\"}"}', values: '100x30'}
+  - {series: 'quorate_tenant_limit_active_series{instance="a", tenant="shared"}', values: '890x30'}
+  - {series: 'quorate_tenant_limit_max_series{instance="a", tenant="shared"}', values: '1000x30'}
+  alert_rule_test:
+  - alertname: QuorateSeriesLimitNear
+    eval_time: 30m
+    exp_alerts:
+    - exp_labels: {severity: warning, tenant: shared, selector: '{team="a"}'}
+      exp_annotations:
+        summary: A tenant or a team is near its limit of series.
+        description: 'Tenant shared uses 95% of its limit for {team="a"}.'
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateserieslimitnear
 - name: QuorateMemoryShort
   interval: 1m
   input_series:

@@ -6,8 +6,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
@@ -20,7 +22,7 @@ type tenantLimits struct {
 	book   limits.Book
 	rates  *limits.Rates
 
-	countLabelSets seriesnode.Counter
+	counter seriesnode.Counter
 }
 
 // of returns the limits of a tenant, and its current name. One that does not exist has the
@@ -37,6 +39,26 @@ func (t *tenantLimits) of(ctx context.Context, name string) (string, *limits.Lim
 	return name, t.book.Limits(tenant.ID, version, func() (common, own []limits.Override) {
 		return overridesOf(m.Cluster.Overrides), overridesOf(registry.OwnLimits(tenant))
 	}), nil
+}
+
+// countTimeout bounds how long the metrics wait for the limits of tenants while the metadata lag.
+const countTimeout = time.Second
+
+// ledSeries returns how much of their limits of series some tenants use in the sets that this node leads.
+// It leaves out a tenant whose limits are not known at the moment.
+func (t *tenantLimits) ledSeries(ctx context.Context, tenants map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID][]limits.SeriesUse {
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	all := make(map[quorate.TenantID][]limits.SeriesUse)
+	for id, use := range tenants {
+		if use.ActiveSeries == 0 {
+			continue
+		}
+		if uses, err := t.counter.Led(ctx, id, use.ActiveSeries); err == nil && len(uses) > 0 {
+			all[id] = uses
+		}
+	}
+	return all
 }
 
 func overridesOf(recorded []metasvc.Override) []limits.Override {
@@ -72,7 +94,7 @@ func (t *routeTable) serveLimits(w http.ResponseWriter, r *http.Request) {
 	}
 	data := map[string]any{"tenant": name, "limits": l.List(used)}
 	if len(l.LabelSets) > 0 {
-		if data["series_per_label_set"], err = t.limits.countLabelSets(r.Context(), tenant.ID); err != nil {
+		if data["series_per_label_set"], err = t.limits.counter.InCluster(r.Context(), tenant.ID); err != nil {
 			t.options.Logger.Debug("the series of the tenant's label sets are not known", "tenant", name, "err", err)
 		}
 	}

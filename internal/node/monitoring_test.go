@@ -45,6 +45,7 @@ func TestMonitoringOfALoadedCluster(t *testing.T) {
 	}
 	nodes := startNodes(t, settings...)
 	nodes[0].awaitMetaVoters(t, 3)
+	nodes[0].client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=max_global_series_per_user=1000000", nil)
 	awaitArchive(t, nodes[0], "a complete point", func(s admin.ArchiveStatus) bool { return s.Rounds != nil && !s.Rounds.Through.IsZero() })
 	for _, n := range nodes {
 		n.options.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/instruments"
@@ -211,7 +212,12 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 	n.series.Serve(n.data.Writer.RouteCacheBytes)
 	n.trackStorage()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
-	n.costs = &usage.Collector{Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName}
+	n.costs = &usage.Collector{
+		Meter: usage.NewMeter(n.options.Now), Use: n.replicas.Use, Name: n.meta.Client.TenantName,
+		Limits: func(use map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID][]limits.SeriesUse {
+			return n.limits.ledSeries(background, use)
+		},
+	}
 	if err := instruments.Register(n.options.Registry, n.costs, n.series, pool.Collector(), n.certificates()); err != nil {
 		return fmt.Errorf("register the metrics of tenants, series and certificates: %w", err)
 	}
@@ -230,7 +236,7 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error) {
 	n.open = new(replicas.Registry)
 	var keeper *serieslimit.Keeper
-	keeper, n.series, n.limits.countLabelSets = seriesnode.New(seriesnode.Config{
+	keeper, n.series, n.limits.counter = seriesnode.New(seriesnode.Config{
 		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
 		MemoryBytes: memoryPlan(&n.settings).Limit, Now: n.options.Now, Logger: n.logger,
 	})

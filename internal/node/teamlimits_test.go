@@ -48,6 +48,13 @@ func TestLabelSetsAreLimitedInTheWholeCluster(t *testing.T) {
 		})
 	}
 	require.Equal(t, []string{"map[] 68"}, nodes[1].client().Query(t, "", "count(m)", testserver.Now().UnixMilli()))
+	testwait.Until(t, "the status to add up the sets of all leaders", func() error {
+		_, text := nodes[2].client().RequestAdmin(t, http.MethodGet, "/api/v1/admin/problems", nil)
+		if !strings.Contains(text, "There are 7, and the limit is 7") || !strings.Contains(text, "The series {} have reached") || strings.Contains(text, "b|c") {
+			return fmt.Errorf("the problems: %s", text)
+		}
+		return nil
+	})
 }
 
 func TestABlockedQueryIsRejectedWhereverItIsSent(t *testing.T) {

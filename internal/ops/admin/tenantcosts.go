@@ -29,6 +29,8 @@ type TenantCost struct {
 	// RefusedPerSecond is how many samples are refused, over a limit or as invalid.
 	RefusedPerSecond float64 `json:"refused_samples_per_second"`
 	ActiveSeries     int     `json:"active_series"`
+	// LabelSets has the active series of its label sets that have a limit, by selector.
+	LabelSets map[string]int `json:"series_per_label_set,omitempty"`
 	// MemoryBytes and DiskBytes are of all replicas together.
 	MemoryBytes      int64   `json:"memory_bytes"`
 	DiskBytes        int64   `json:"disk_bytes"`
@@ -51,6 +53,9 @@ func (c *TenantCost) add(o TenantCost) {
 	c.SamplesPerSecond += o.SamplesPerSecond
 	c.RefusedPerSecond += o.RefusedPerSecond
 	c.ActiveSeries += o.ActiveSeries
+	for selector, n := range o.LabelSets {
+		c.addToLabelSet(selector, n)
+	}
 	c.MemoryBytes += o.MemoryBytes
 	c.DiskBytes += o.DiskBytes
 	c.QueriesPerSecond += o.QueriesPerSecond
@@ -62,6 +67,13 @@ func (c *TenantCost) add(o TenantCost) {
 	if c.SeriesBefore == nil { // each node knows it of the whole cluster, or not at all
 		c.SeriesBefore = o.SeriesBefore
 	}
+}
+
+func (c *TenantCost) addToLabelSet(selector string, series int) {
+	if c.LabelSets == nil {
+		c.LabelSets = make(map[string]int)
+	}
+	c.LabelSets[selector] += series
 }
 
 // costOrders has, for each value of the parameter by, what tenants are ordered by.
@@ -97,9 +109,15 @@ func (tc *tenantCosts) localCosts() map[quorate.TenantID]TenantCost {
 			QueryLoad: math.Round(1e6*w.QueryTime.PerSecond) / 1e6, ReadPerSecond: readable(w.Read.PerSecond),
 		}
 	}
-	for id, u := range tc.usage.Used() {
+	used := tc.usage.Used()
+	for id, u := range used.Use {
 		c := costs[id]
 		c.ActiveSeries, c.MemoryBytes, c.DiskBytes = u.ActiveSeries, int64(u.MemoryBytes), int64(u.DiskBytes)
+		for _, limit := range used.Limits[id] {
+			if limit.Selector != "" {
+				c.addToLabelSet(limit.Selector, limit.Active)
+			}
+		}
 		costs[id] = c
 	}
 	for id, report := range tc.usage.Meter.Merges.Reports(tc.now()) {
@@ -214,6 +232,11 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 			continue
 		}
 		limited := problems.Tenant{ID: t.ID, Name: t.Name, Series: c.ActiveSeries, MaxSeries: l.MaxSeries}
+		for _, set := range l.LabelSets {
+			if set.Limits.MaxSeries > 0 {
+				limited.LabelSets = append(limited.LabelSets, problems.LabelSet{Selector: set.Selector, Series: c.LabelSets[set.Selector], MaxSeries: set.Limits.MaxSeries})
+			}
+		}
 		for _, e := range tc.stillExceeded(c, l) {
 			limited.Refused = append(limited.Refused, problems.Refused{Limit: e.Limit, Value: e.Value, PerSecond: e.PerSecond, Since: e.Since, Last: e.Last})
 		}
@@ -225,7 +248,7 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 		if m, found := c.Merges.Under(l.LabelRules); found {
 			limited.Merge = m.String()
 		}
-		if limited.MaxSeries > 0 || limited.Merge != "" || len(limited.Refused)+len(limited.Losses) > 0 {
+		if limited.MaxSeries > 0 || limited.Merge != "" || len(limited.LabelSets)+len(limited.Refused)+len(limited.Losses) > 0 {
 			list = append(list, limited)
 		}
 	}

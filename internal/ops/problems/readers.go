@@ -36,6 +36,12 @@ func ForOperators(found []Problem) []Problem {
 	list = abridge(list, pairsPrefix, func(left int) Problem {
 		return Problem{What: "HA deduplication cannot match some series of " + moreTenants(left), Effect: pairsEffect, Todo: pairsTodo}
 	})
+	list = abridge(list, labelSetPrefix, func(left int) Problem {
+		return Problem{
+			What: "Further label sets of " + counted(left, "tenant", "tenants") + " are near their limit", Effect: "At the limit, their new series are not stored.",
+			Todo: "Raise their limits if they need more. The metric quorate_tenant_limit_active_series has them all.",
+		}
+	})
 	return abridge(list, nearPrefix, func(left int) Problem {
 		return Problem{
 			What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",

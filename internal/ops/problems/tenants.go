@@ -16,6 +16,8 @@ type Tenant struct {
 	Name string
 	// Series are active, and MaxSeries is their limit, or 0.
 	Series, MaxSeries int
+	// LabelSets are those that have a limit.
+	LabelSets []LabelSet
 	// Refused are samples over limits that still apply.
 	Refused []Refused
 	Losses  []Loss
@@ -60,13 +62,20 @@ func (f *finder) tenants() {
 				full = full || r.ofSeries()
 			}
 		}
-		if p := almostFull(t); !full && t.MaxSeries > 0 && t.Series > 0 {
-			part := float64(t.Series) / float64(t.MaxSeries)
-			if part >= nearSeries || part >= notNearSeries && f.knows(p.ID) {
-				f.add(p)
-			}
+		if p := almostFull(t); !full && f.isNearLimit(p.ID, t.Series, t.MaxSeries) {
+			f.add(p)
 		}
+		f.labelSets(t)
 	}
+}
+
+// isNearLimit reports whether active series are near their limit. id is that of the problem that says so.
+func (f *finder) isNearLimit(id string, series, limit int) bool {
+	if limit == 0 {
+		return false
+	}
+	part := float64(series) / float64(limit)
+	return part >= nearSeries || part >= notNearSeries && f.knows(id)
 }
 
 // refused describes samples that are over a limit.

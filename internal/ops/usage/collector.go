@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // Collector exports the costs of tenants as metrics. Tenants after the first maxNamed are
@@ -17,12 +18,20 @@ type Collector struct {
 	Meter *Meter
 	// Use returns what tenants take of this node's memory and disks.
 	Use func(now time.Time) map[quorate.TenantID]lifecycle.Use
+	// Limits returns how much of their limits of series the tenants of a result of Use take on this node.
+	Limits func(map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID][]limits.SeriesUse
 	// Name returns a tenant's name.
 	Name func(quorate.TenantID) (name string, found bool)
 
 	mu     sync.Mutex
-	last   map[quorate.TenantID]lifecycle.Use
+	last   Snapshot
 	lastAt time.Time
+}
+
+// Snapshot has the results of Collector.Use and Collector.Limits. It is immutable.
+type Snapshot struct {
+	Use    map[quorate.TenantID]lifecycle.Use
+	Limits map[quorate.TenantID][]limits.SeriesUse
 }
 
 // useFor is the time for which Used remembers its result, because Use walks over all series.
@@ -36,21 +45,24 @@ var (
 	queryTime    = prometheus.NewDesc("quorate_tenant_query_seconds_total", "Time for which PromQL queries of a tenant ran on this node.", []string{"tenant"}, nil)
 	read         = prometheus.NewDesc("quorate_tenant_query_samples_total", "Samples that PromQL queries of a tenant read.", []string{"tenant"}, nil)
 	activeSeries = prometheus.NewDesc("quorate_tenant_active_series", "Series of a tenant with recent samples, in the ReplicaSets that this node leads.", []string{"tenant"}, nil)
+	limitActive  = prometheus.NewDesc("quorate_tenant_limit_active_series", "Active series that count for a limit, in the ReplicaSets that this node leads. The selector is that of limits_per_label_set, or empty for max_global_series_per_user.", []string{"tenant", "selector"}, nil)
+	limitMax     = prometheus.NewDesc("quorate_tenant_limit_max_series", "The value of that limit, for the whole cluster.", []string{"tenant", "selector"}, nil)
 	memoryBytes  = prometheus.NewDesc("quorate_tenant_memory_bytes", "A tenant's part of the unflushed samples on this node, roughly.", []string{"tenant"}, nil)
 	diskBytes    = prometheus.NewDesc("quorate_tenant_disk_bytes", "A tenant's part of the files on this node, roughly.", []string{"tenant"}, nil)
 )
 
 // Describe sends the metrics' descriptions.
 func (c *Collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{samples, refused, offered, queries, queryTime, read, activeSeries, memoryBytes, diskBytes} {
+	for _, d := range []*prometheus.Desc{samples, refused, offered, queries, queryTime, read, activeSeries, limitActive, limitMax, memoryBytes, diskBytes} {
 		to <- d
 	}
 }
 
 // Collect sends the metrics.
 func (c *Collector) Collect(to chan<- prometheus.Metric) {
-	work, use := c.Meter.Work(), c.Used()
-	names := c.names(use)
+	work, used := c.Meter.Work(), c.Used()
+	names := c.names(used.Use)
+	collectLimits(to, names, used.Limits)
 	type sums struct {
 		work Work
 		use  lifecycle.Use
@@ -71,7 +83,7 @@ func (c *Collector) Collect(to chan<- prometheus.Metric) {
 		s.work.QueryTime.Total += w.QueryTime.Total
 		s.work.Read.Total += w.Read.Total
 	}
-	for id, u := range use {
+	for id, u := range used.Use {
 		s := of(id)
 		s.use.ActiveSeries += u.ActiveSeries
 		s.use.MemoryBytes += u.MemoryBytes
@@ -95,6 +107,16 @@ func (c *Collector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
+// collectLimits leaves out the tenants without a name, because a sum of limits means nothing.
+func collectLimits(to chan<- prometheus.Metric, names map[quorate.TenantID]string, uses map[quorate.TenantID][]limits.SeriesUse) {
+	for id, name := range names {
+		for _, u := range uses[id] {
+			to <- instruments.Constant(limitActive, prometheus.GaugeValue, float64(u.Active), name, u.Selector)
+			to <- instruments.Constant(limitMax, prometheus.GaugeValue, float64(u.Max), name, u.Selector)
+		}
+	}
+}
+
 // names returns the names of the tenants that have metrics of their own.
 func (c *Collector) names(use map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID]string {
 	names := make(map[quorate.TenantID]string)
@@ -105,11 +127,12 @@ func (c *Collector) names(use map[quorate.TenantID]lifecycle.Use) map[quorate.Te
 }
 
 // Used returns what tenants take of this node, as of a few seconds ago at most.
-func (c *Collector) Used() map[quorate.TenantID]lifecycle.Use {
+func (c *Collector) Used() Snapshot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := c.Meter.now(); c.last == nil || now.Sub(c.lastAt) >= useFor {
-		c.last, c.lastAt = c.Use(now), now
+	if now := c.Meter.now(); c.last.Use == nil || now.Sub(c.lastAt) >= useFor {
+		use := c.Use(now)
+		c.last, c.lastAt = Snapshot{use, c.Limits(use)}, now
 	}
 	return c.last
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 func TestMetricsNameABoundedNumberOfTenants(t *testing.T) {
@@ -24,10 +25,16 @@ func TestMetricsNameABoundedNumberOfTenants(t *testing.T) {
 		Use: func(time.Time) map[quorate.TenantID]lifecycle.Use {
 			return map[quorate.TenantID]lifecycle.Use{1: {ActiveSeries: 7, DiskBytes: 1000}, tenants: {ActiveSeries: 5}}
 		},
+		Limits: func(map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID][]limits.SeriesUse {
+			return map[quorate.TenantID][]limits.SeriesUse{1: {{Active: 7, Max: 9}, {Selector: "{}", Active: 3, Max: 4}}, tenants: {{Active: 5, Max: 6}}}
+		},
 		Name: func(id quorate.TenantID) (string, bool) { return fmt.Sprintf("t%d", id), true },
 	}
 	if n := testutil.CollectAndCount(c, "quorate_tenant_written_samples_total"); n != maxNamed+1 {
 		t.Errorf("%d series, want one for each of %d tenants and one for all others", n, maxNamed)
+	}
+	if n := testutil.CollectAndCount(c, "quorate_tenant_limit_max_series"); n != 2 {
+		t.Errorf("%d limits, want those of the tenant with a name", n)
 	}
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(c)

@@ -122,3 +122,10 @@ func maxSeriesOf(section *yaml.Node) (int, error) {
 	}
 	return int(n), nil
 }
+
+// SeriesUse is how much of a limit of active series is used.
+type SeriesUse struct {
+	// Selector is that of a label set, or empty for the limit of all the tenant's series.
+	Selector    string
+	Active, Max int
+}

@@ -5,21 +5,57 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 )
 
-// Counter returns the active series of a tenant's label sets in the whole cluster, by selector.
-type Counter func(ctx context.Context, tenant quorate.TenantID) (map[string]uint64, error)
+// Counter counts the active series that a tenant's limits apply to.
+type Counter struct{ shares *shares }
 
-// count is the node's Counter.
-func (s *shares) count(ctx context.Context, tenant quorate.TenantID) (map[string]uint64, error) {
-	limits, sets, err := s.current(ctx, tenant)
+// Led returns the use of each limit in the sets that this node leads. active is the number of all the
+// tenant's active series there. It asks no other node, and does not confirm the leadership.
+func (c Counter) Led(ctx context.Context, tenant quorate.TenantID, active int) (uses []limits.SeriesUse, _ error) {
+	current, sets, err := c.shares.current(ctx, tenant)
+	if err != nil {
+		return nil, err
+	}
+	if current.Series > 0 {
+		uses = append(uses, limits.SeriesUse{Active: active, Max: current.Series})
+	}
+	for _, of := range current.LabelSets {
+		if of.Limits.MaxSeries == 0 {
+			continue
+		}
+		use := limits.SeriesUse{Selector: of.Selector, Max: of.Limits.MaxSeries}
+		for _, set := range sets {
+			use.Active += c.shares.countIfLed(set, tenant, of)
+		}
+		uses = append(uses, use)
+	}
+	return uses, nil
+}
+
+// countIfLed returns the active series of a label set in a set, or 0 unless this node leads that.
+func (s *shares) countIfLed(set quorate.ReplicaSetID, tenant quorate.TenantID, of *limits.LabelSet) int {
+	replica, err := s.config.Replicas.Get(set)
+	if err != nil || replica.Group() == nil {
+		return 0
+	}
+	if _, leads := replica.Group().Leadership(); !leads {
+		return 0
+	}
+	return replica.Counter().CountActive(tenant, serieslimit.Scope{LabelSet: of}, s.config.Now().UnixMilli())
+}
+
+// InCluster returns the active series of a tenant's label sets in the whole cluster, by selector.
+func (c Counter) InCluster(ctx context.Context, tenant quorate.TenantID) (map[string]uint64, error) {
+	limits, sets, err := c.shares.current(ctx, tenant)
 	if err != nil || len(limits.LabelSets) == 0 {
 		return nil, err
 	}
 	sums := make(map[string]uint64)
 	for _, set := range sets {
-		answer, err := s.countAtLeader(ctx, set, tenant)
+		answer, err := c.shares.countAtLeader(ctx, set, tenant)
 		if err != nil {
 			return nil, err
 		}

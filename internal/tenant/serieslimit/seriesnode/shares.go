@@ -79,7 +79,7 @@ func New(c Config) (*serieslimit.Keeper, *Memory, Counter) {
 		return &nodeproto.ReturnResponse{Active: uint64(active), SetTerm: term}, err
 	}))
 	c.Port.Handle(methodCount, nodeproto.Answer(s.countHere))
-	return s.keeper, memory, s.count
+	return s.keeper, memory, Counter{s}
 }
 
 // quotaRequest is a BorrowRequest or a ReturnRequest.
