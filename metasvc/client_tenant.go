@@ -3,6 +3,7 @@ package metasvc
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"time"
 
@@ -196,6 +197,15 @@ func (c *Client) Tenants() (list []Tenant) {
 		}
 	})
 	return list
+}
+
+// RemovedTenants returns a function that reports whether a tenant had been removed at the time of this call.
+// IDs only rise, so old metadata never take a new tenant for a removed one.
+func (c *Client) RemovedTenants() func(quorate.TenantID) bool {
+	var last quorate.TenantID
+	var existing map[quorate.TenantID]*Tenant
+	c.readTenants(c.Map(), func(s *clusterstate.State) { last, existing = quorate.TenantID(s.Last.Tenant), maps.Clone(s.Tenants) })
+	return func(id quorate.TenantID) bool { return 0 < id && id <= last && existing[id] == nil }
 }
 
 // CreateTenant creates a tenant under a policy. The error is of kind Invalid if the name

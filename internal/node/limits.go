@@ -22,7 +22,7 @@ type tenantLimits struct {
 	book   limits.Book
 	rates  *limits.Rates
 
-	counter seriesnode.Counter
+	series seriesnode.Tenants
 }
 
 // of returns the limits of a tenant, and its current name. One that does not exist has the
@@ -54,7 +54,7 @@ func (t *tenantLimits) ledSeries(ctx context.Context, tenants map[quorate.Tenant
 		if use.ActiveSeries == 0 {
 			continue
 		}
-		if uses, err := t.counter.Led(ctx, id, use.ActiveSeries); err == nil && len(uses) > 0 {
+		if uses, err := t.series.Led(ctx, id, use.ActiveSeries); err == nil && len(uses) > 0 {
 			all[id] = uses
 		}
 	}
@@ -94,7 +94,7 @@ func (t *routeTable) serveLimits(w http.ResponseWriter, r *http.Request) {
 	}
 	data := map[string]any{"tenant": name, "limits": l.List(used)}
 	if len(l.LabelSets) > 0 {
-		if data["series_per_label_set"], err = t.limits.counter.InCluster(r.Context(), tenant.ID); err != nil {
+		if data["series_per_label_set"], err = t.limits.series.InCluster(r.Context(), tenant.ID); err != nil {
 			t.options.Logger.Debug("the series of the tenant's label sets are not known", "tenant", name, "err", err)
 		}
 	}

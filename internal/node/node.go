@@ -187,7 +187,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.rules.listRules().Register() // its answers need the handlers
-	for _, run := range []func(context.Context){n.rules.backlog.Run, n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run, n.use.keeper.Run} {
+	for _, run := range []func(context.Context){n.rules.backlog.Run, n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run, n.use.keeper.Run, n.followRemovedTenants} {
 		n.background.Go(func() { run(background) })
 	}
 	return nil
@@ -236,7 +236,7 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error) {
 	n.open = new(replicas.Registry)
 	var keeper *serieslimit.Keeper
-	keeper, n.series, n.limits.counter = seriesnode.New(seriesnode.Config{
+	keeper, n.series, n.limits.series = seriesnode.New(seriesnode.Config{
 		Self: n.member.identity.Node, Meta: n.meta, Port: n.member.port, Replicas: n.open, Limits: n.limits.of,
 		MemoryBytes: memoryPlan(&n.settings).Limit, Now: n.options.Now, Logger: n.logger,
 	})

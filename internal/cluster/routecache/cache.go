@@ -169,6 +169,12 @@ func (c *Cache) countBytes() {
 	c.bytes = bytes
 }
 
+func (c *Cache) isEmpty() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return len(c.pages) == 0
+}
+
 // sweep sweeps one page, and reports whether it exists.
 func (c *Cache) sweep(number int) bool {
 	c.mu.Lock()

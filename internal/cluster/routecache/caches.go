@@ -69,3 +69,10 @@ func (cs *Caches) Sweep() {
 		}
 	}
 }
+
+// ForgetTenants releases the caches of removed tenants, once Sweep has emptied them.
+func (cs *Caches) ForgetTenants(removed func(quorate.TenantID) bool) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	maps.DeleteFunc(cs.byTenant, func(tenant quorate.TenantID, c *Cache) bool { return removed(tenant) && c.isEmpty() })
+}

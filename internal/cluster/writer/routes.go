@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -20,6 +21,9 @@ const (
 
 // RouteCacheBytes returns the memory of the route caches.
 func (w *Writer) RouteCacheBytes() int64 { return w.caches.Bytes() }
+
+// ForgetTenants releases the route caches of removed tenants.
+func (w *Writer) ForgetTenants(removed func(quorate.TenantID) bool) { w.caches.ForgetTenants(removed) }
 
 // sweep drops what is remembered of ended series and sets, until the context ends.
 func (w *Writer) sweep(ctx context.Context) {

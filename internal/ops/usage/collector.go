@@ -60,70 +60,55 @@ func (c *Collector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect sends the metrics.
 func (c *Collector) Collect(to chan<- prometheus.Metric) {
-	work, used := c.Meter.Work(), c.Used()
-	names := c.names(used.Use)
-	collectLimits(to, names, used.Limits)
-	type sums struct {
-		work Work
-		use  lifecycle.Use
-	}
-	byName := make(map[string]*sums)
-	of := func(id quorate.TenantID) *sums {
-		s := byName[names[id]]
-		if s == nil {
-			s = new(sums)
-			byName[names[id]] = s
+	used := c.Used()
+	var existing []quorate.TenantID
+	for id := range used.Use {
+		if _, found := c.Name(id); found { // a removed one must not get its account back
+			existing = append(existing, id)
 		}
-		return s
 	}
-	for id, w := range work {
-		s := of(id)
-		s.work.Ledger = JoinLines(s.work.Ledger, w.Ledger)
-		s.work.Queries.Total += w.Queries.Total
-		s.work.QueryTime.Total += w.QueryTime.Total
-		s.work.Read.Total += w.Read.Total
-	}
-	for id, u := range used.Use {
-		s := of(id)
-		s.use.ActiveSeries += u.ActiveSeries
-		s.use.MemoryBytes += u.MemoryBytes
-		s.use.DiskBytes += u.DiskBytes
-	}
-	for name, s := range byName {
-		send := func(d *prometheus.Desc, kind prometheus.ValueType, value float64) {
-			to <- instruments.Constant(d, kind, value, name)
+	named, othersWork := c.Meter.exported(existing)
+	sent := make(map[string]bool, len(named))
+	for id, work := range named {
+		name, found := c.Name(id)
+		if !found || sent[name] { // it was removed, or its name has passed on just now
+			continue
 		}
-		send(samples, prometheus.CounterValue, s.work.Written().Total)
-		send(refused, prometheus.CounterValue, s.work.Rejected().Total)
-		for _, l := range s.work.Ledger {
-			to <- instruments.Constant(offered, prometheus.CounterValue, float64(l.Samples), name, string(l.Outcome), string(l.Reason))
-		}
-		send(queries, prometheus.CounterValue, s.work.Queries.Total)
-		send(queryTime, prometheus.CounterValue, s.work.QueryTime.Total)
-		send(read, prometheus.CounterValue, s.work.Read.Total)
-		send(activeSeries, prometheus.GaugeValue, float64(s.use.ActiveSeries))
-		send(memoryBytes, prometheus.GaugeValue, s.use.MemoryBytes)
-		send(diskBytes, prometheus.GaugeValue, s.use.DiskBytes)
-	}
-}
-
-// collectLimits leaves out the tenants without a name, because a sum of limits means nothing.
-func collectLimits(to chan<- prometheus.Metric, names map[quorate.TenantID]string, uses map[quorate.TenantID][]limits.SeriesUse) {
-	for id, name := range names {
-		for _, u := range uses[id] {
+		sent[name] = true
+		collectTenant(to, name, work, used.Use[id])
+		for _, u := range used.Limits[id] {
 			to <- instruments.Constant(limitActive, prometheus.GaugeValue, float64(u.Active), name, u.Selector)
 			to <- instruments.Constant(limitMax, prometheus.GaugeValue, float64(u.Max), name, u.Selector)
 		}
 	}
+	var othersUse lifecycle.Use
+	for _, id := range existing {
+		if _, isNamed := named[id]; !isNamed {
+			othersUse.ActiveSeries += used.Use[id].ActiveSeries
+			othersUse.MemoryBytes += used.Use[id].MemoryBytes
+			othersUse.DiskBytes += used.Use[id].DiskBytes
+		}
+	}
+	if len(othersWork.Ledger) > 0 || othersWork.Queries.Total > 0 || othersUse != (lifecycle.Use{}) {
+		collectTenant(to, "", othersWork, othersUse)
+	}
 }
 
-// names returns the names of the tenants that have metrics of their own.
-func (c *Collector) names(use map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID]string {
-	names := make(map[quorate.TenantID]string)
-	for _, id := range c.Meter.name(use) {
-		names[id], _ = c.Name(id)
+func collectTenant(to chan<- prometheus.Metric, name string, work Work, use lifecycle.Use) {
+	send := func(d *prometheus.Desc, kind prometheus.ValueType, value float64) {
+		to <- instruments.Constant(d, kind, value, name)
 	}
-	return names
+	send(samples, prometheus.CounterValue, work.Written().Total)
+	send(refused, prometheus.CounterValue, work.Rejected().Total)
+	for _, l := range work.Ledger {
+		to <- instruments.Constant(offered, prometheus.CounterValue, float64(l.Samples), name, string(l.Outcome), string(l.Reason))
+	}
+	send(queries, prometheus.CounterValue, work.Queries.Total)
+	send(queryTime, prometheus.CounterValue, work.QueryTime.Total)
+	send(read, prometheus.CounterValue, work.Read.Total)
+	send(activeSeries, prometheus.GaugeValue, float64(use.ActiveSeries))
+	send(memoryBytes, prometheus.GaugeValue, use.MemoryBytes)
+	send(diskBytes, prometheus.GaugeValue, use.DiskBytes)
 }
 
 // Used returns what tenants take of this node, as of a few seconds ago at most.
@@ -135,14 +120,4 @@ func (c *Collector) Used() Snapshot {
 		c.last, c.lastAt = Snapshot{use, c.Limits(use)}, now
 	}
 	return c.last
-}
-
-// name returns the tenants with metrics of their own, after adding others if there is room.
-func (m *Meter) name(others map[quorate.TenantID]lifecycle.Use) []quorate.TenantID {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for id := range others {
-		m.of(id)
-	}
-	return m.named[:len(m.named):len(m.named)]
 }

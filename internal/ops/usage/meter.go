@@ -38,10 +38,28 @@ func (w Work) samples(outcomes ...ledger.Outcome) (sum Amount) {
 	return sum
 }
 
+// addTotals adds the work for another tenant. Only the totals of the result have a meaning.
+func (w *Work) addTotals(o Work) {
+	w.Ledger = JoinLines(w.Ledger, o.Ledger)
+	w.Queries.Total += o.Queries.Total
+	w.QueryTime.Total += o.QueryTime.Total
+	w.Read.Total += o.Read.Total
+}
+
 // account is Work that is being counted.
 type account struct {
 	lines                    []*line
 	queries, queryTime, read counter
+	// named means that the tenant has metrics of its own.
+	named bool
+}
+
+func (a *account) work(now time.Time) Work {
+	w := Work{Queries: a.queries.read(now), QueryTime: a.queryTime.read(now), Read: a.read.read(now)}
+	for _, l := range a.lines {
+		w.Ledger = append(w.Ledger, l.read(now))
+	}
+	return w
 }
 
 // Meter measures the work for tenants. It is safe for concurrent use.
@@ -53,11 +71,14 @@ type Meter struct {
 
 	mu      sync.Mutex
 	tenants map[quorate.TenantID]*account
-	named   []quorate.TenantID // the first maxNamed tenants
+	named   int // accounts
+	// former is the work of the tenants that have left the sum of those without metrics of their own. That sum
+	// keeps it, because a counter that falls looks like a restart, and so like a burst of its whole value.
+	former Work
 }
 
 // maxNamed is the number of tenants that have metrics of their own. These are the first to
-// appear, which are likely the busiest.
+// appear, which are likely the busiest. A removed one leaves its place to another.
 const maxNamed = 200
 
 // NewMeter returns a meter with a clock.
@@ -78,10 +99,10 @@ func (m *Meter) Queried(tenant quorate.TenantID, took time.Duration, samples int
 func (m *Meter) of(tenant quorate.TenantID) *account {
 	w := m.tenants[tenant]
 	if w == nil {
-		w = new(account)
+		w = &account{named: m.named < maxNamed}
 		m.tenants[tenant] = w
-		if len(m.named) < maxNamed {
-			m.named = append(m.named, tenant)
+		if w.named {
+			m.named++
 		}
 	}
 	return w
@@ -93,11 +114,53 @@ func (m *Meter) Work() map[quorate.TenantID]Work {
 	defer m.mu.Unlock()
 	now, all := m.now(), make(map[quorate.TenantID]Work, len(m.tenants))
 	for id, a := range m.tenants {
-		w := Work{Queries: a.queries.read(now), QueryTime: a.queryTime.read(now), Read: a.read.read(now)}
-		for _, l := range a.lines {
-			w.Ledger = append(w.Ledger, l.read(now))
-		}
-		all[id] = w
+		all[id] = a.work(now)
 	}
 	return all
+}
+
+// exported returns the work for each tenant with metrics of its own, and the sum for all others. It first
+// adds some tenants, which need not have caused any work.
+func (m *Meter) exported(tenants []quorate.TenantID) (named map[quorate.TenantID]Work, others Work) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, id := range tenants {
+		m.of(id)
+	}
+	now, named, others := m.now(), make(map[quorate.TenantID]Work, m.named), m.former
+	for id, a := range m.tenants {
+		if a.named {
+			named[id] = a.work(now)
+		} else {
+			others.addTotals(a.work(now))
+		}
+	}
+	return named, others
+}
+
+// ForgetTenants releases the accounts of removed tenants. The oldest tenants without metrics of their own
+// take their places.
+func (m *Meter) ForgetTenants(removed func(quorate.TenantID) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.now()
+	var waiting []quorate.TenantID
+	for id, a := range m.tenants {
+		switch gone := removed(id); {
+		case gone && a.named:
+			m.named--
+			delete(m.tenants, id)
+		case gone:
+			m.former.addTotals(a.work(now))
+			delete(m.tenants, id)
+		case !a.named:
+			waiting = append(waiting, id)
+		}
+	}
+	slices.Sort(waiting)
+	for _, id := range waiting[:min(len(waiting), maxNamed-m.named)] {
+		m.former.addTotals(m.tenants[id].work(now))
+		m.tenants[id].named = true
+		m.named++
+	}
 }

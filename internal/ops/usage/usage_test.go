@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
@@ -57,4 +58,42 @@ func TestMetricsNameABoundedNumberOfTenants(t *testing.T) {
 			t.Errorf("%s is %v, want %v", name, values[name], want)
 		}
 	}
+}
+
+func TestARemovedTenantLeavesItsMetricsToAnother(t *testing.T) {
+	const waiting, waitingRemoved, late = maxNamed + 1, maxNamed + 2, maxNamed + 3
+	m, removed := NewMeter(time.Now), func(quorate.TenantID) bool { return false }
+	c := &Collector{
+		Meter: m,
+		Use: func(time.Time) map[quorate.TenantID]lifecycle.Use {
+			return map[quorate.TenantID]lifecycle.Use{1: {DiskBytes: 1}}
+		},
+		Limits: func(map[quorate.TenantID]lifecycle.Use) map[quorate.TenantID][]limits.SeriesUse { return nil },
+		Name:   func(id quorate.TenantID) (string, bool) { return fmt.Sprintf("t%d", id), !removed(id) },
+	}
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(c)
+	queried := func() map[string]float64 {
+		families, err := registry.Gather()
+		require.NoError(t, err)
+		values := make(map[string]float64)
+		for _, f := range families {
+			for _, s := range f.GetMetric() {
+				if f.GetName() == "quorate_tenant_queries_total" {
+					values[s.GetLabel()[0].GetValue()] = s.GetCounter().GetValue()
+				}
+			}
+		}
+		return values
+	}
+	for id := range quorate.TenantID(waitingRemoved) {
+		m.Queried(id+1, time.Second, 1)
+	}
+	removed = func(id quorate.TenantID) bool { return id <= maxNamed || id == waitingRemoved }
+	require.Equal(t, map[string]float64{"": 2}, queried(), "before they are forgotten")
+	m.ForgetTenants(removed)
+	m.Queried(waiting, time.Second, 1)
+	m.Queried(late, time.Second, 1)
+	require.Equal(t, map[string]float64{"": 2, "t201": 2, "t203": 1}, queried(), "the sum of the others does not fall")
+	require.Len(t, m.Work(), 2)
 }

@@ -47,6 +47,19 @@ func (c *Cache) Resize(maxBytes int64) {
 	c.makeRoom()
 }
 
+// ForgetTenants releases the results of removed tenants.
+func (c *Cache) ForgetTenants(removed func(quorate.TenantID) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for tenant, s := range c.tenants {
+		if removed(tenant) {
+			c.bytes -= s.bytes
+			delete(c.tenants, tenant)
+		}
+	}
+	c.metrics.bytes.Set(float64(c.bytes))
+}
+
 // get returns the extent of a plan, or nil.
 func (c *Cache) get(tenant quorate.TenantID, key string) *extent {
 	c.mu.Lock()

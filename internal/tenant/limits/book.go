@@ -41,3 +41,12 @@ func (b *Book) Limits(tenant quorate.TenantID, version Version, read func() (com
 	b.pages.Store(tenant, &page{version, &l})
 	return &l
 }
+
+// ForgetTenants releases the limits of removed tenants.
+func (b *Book) ForgetTenants(removed func(quorate.TenantID) bool) {
+	for tenant := range b.pages.Range {
+		if removed(tenant.(quorate.TenantID)) {
+			b.pages.Delete(tenant)
+		}
+	}
+}

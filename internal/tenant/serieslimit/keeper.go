@@ -256,6 +256,16 @@ func (k *Keeper) GiveBack(ctx context.Context, set quorate.ReplicaSetID, tenant 
 	return k.account(accountKey{set, quotaOf(tenant, of), term}).giveBack(ctx, version, k.counter(shard, tenant, of))
 }
 
+// ForgetTenants releases the shares and counts of removed tenants.
+func (k *Keeper) ForgetTenants(removed func(quorate.TenantID) bool) {
+	k.mu.Lock()
+	maps.DeleteFunc(k.accounts, func(key accountKey, _ *account) bool { return removed(key.Tenant) })
+	k.mu.Unlock()
+	k.metrics.mu.Lock()
+	maps.DeleteFunc(k.metrics.counts, func(key metricKey, _ *metricCount) bool { return removed(key.Tenant) })
+	k.metrics.mu.Unlock()
+}
+
 // counter returns a function that counts a quota's active series. Accounts do not keep it, because
 // they outlive their shards.
 func (k *Keeper) counter(shard ActiveCounter, tenant quorate.TenantID, of *limits.LabelSet) func() int {

@@ -106,6 +106,13 @@ func (l *Lender) Lend(ctx context.Context, term uint64, loan Loan) (Share, error
 	return Share{Series: series, Version: Version{b.term, b.change}}, nil
 }
 
+// ForgetTenants releases the shares of removed tenants.
+func (l *Lender) ForgetTenants(removed func(quorate.TenantID) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.quotas, func(q Quota, _ *ledger) bool { return removed(q.Tenant) })
+}
+
 func (l *Lender) ledgerOf(quota Quota) *ledger {
 	l.mu.Lock()
 	defer l.mu.Unlock()

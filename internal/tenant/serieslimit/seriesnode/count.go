@@ -9,13 +9,19 @@ import (
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 )
 
-// Counter counts the active series that a tenant's limits apply to.
-type Counter struct{ shares *shares }
+// Tenants gives access to what the limits of series know about each tenant.
+type Tenants struct{ shares *shares }
+
+// ForgetTenants releases the shares and counts of removed tenants.
+func (t Tenants) ForgetTenants(removed func(quorate.TenantID) bool) {
+	t.shares.keeper.ForgetTenants(removed)
+	t.shares.lender.ForgetTenants(removed)
+}
 
 // Led returns the use of each limit in the sets that this node leads. active is the number of all the
 // tenant's active series there. It asks no other node, and does not confirm the leadership.
-func (c Counter) Led(ctx context.Context, tenant quorate.TenantID, active int) (uses []limits.SeriesUse, _ error) {
-	current, sets, err := c.shares.current(ctx, tenant)
+func (t Tenants) Led(ctx context.Context, tenant quorate.TenantID, active int) (uses []limits.SeriesUse, _ error) {
+	current, sets, err := t.shares.current(ctx, tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +34,7 @@ func (c Counter) Led(ctx context.Context, tenant quorate.TenantID, active int) (
 		}
 		use := limits.SeriesUse{Selector: of.Selector, Max: of.Limits.MaxSeries}
 		for _, set := range sets {
-			use.Active += c.shares.countIfLed(set, tenant, of)
+			use.Active += t.shares.countIfLed(set, tenant, of)
 		}
 		uses = append(uses, use)
 	}
@@ -48,14 +54,14 @@ func (s *shares) countIfLed(set quorate.ReplicaSetID, tenant quorate.TenantID, o
 }
 
 // InCluster returns the active series of a tenant's label sets in the whole cluster, by selector.
-func (c Counter) InCluster(ctx context.Context, tenant quorate.TenantID) (map[string]uint64, error) {
-	limits, sets, err := c.shares.current(ctx, tenant)
+func (t Tenants) InCluster(ctx context.Context, tenant quorate.TenantID) (map[string]uint64, error) {
+	limits, sets, err := t.shares.current(ctx, tenant)
 	if err != nil || len(limits.LabelSets) == 0 {
 		return nil, err
 	}
 	sums := make(map[string]uint64)
 	for _, set := range sets {
-		answer, err := c.shares.countAtLeader(ctx, set, tenant)
+		answer, err := t.shares.countAtLeader(ctx, set, tenant)
 		if err != nil {
 			return nil, err
 		}

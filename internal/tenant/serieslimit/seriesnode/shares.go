@@ -55,9 +55,9 @@ type shares struct {
 	lender *serieslimit.Lender
 }
 
-// New returns the keeper for the node's replicas, the memory of their series, and a counter. From
+// New returns the keeper for the node's replicas, the memory of their series, and those of tenants. From
 // now on, the node lends shares to others and gives its own back.
-func New(c Config) (*serieslimit.Keeper, *Memory, Counter) {
+func New(c Config) (*serieslimit.Keeper, *Memory, Tenants) {
 	memory := &Memory{config: c, largest: make(map[quorate.NodeID]largestTenant)}
 	memory.gate = serieslimit.NewMemory(c.Self, memory)
 	s := &shares{config: c}
@@ -79,7 +79,7 @@ func New(c Config) (*serieslimit.Keeper, *Memory, Counter) {
 		return &nodeproto.ReturnResponse{Active: uint64(active), SetTerm: term}, err
 	}))
 	c.Port.Handle(methodCount, nodeproto.Answer(s.countHere))
-	return s.keeper, memory, Counter{s}
+	return s.keeper, memory, Tenants{s}
 }
 
 // quotaRequest is a BorrowRequest or a ReturnRequest.
