@@ -3,7 +3,9 @@ package metricuse
 import (
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxClientBytes is the maximum length of each text of a Client.
@@ -48,7 +50,7 @@ func ClientOf(h http.Header) Client {
 		return Client{Kind: Panel, Group: unescaped(title), GroupID: cut(uid), Name: unescaped(get("X-Panel-Title")), ID: cut(get("X-Panel-Id"))}
 	}
 	if uid, name := get("X-Rule-Uid"), get("X-Rule-Name"); uid != "" || name != "" {
-		return Client{Kind: Alert, Name: unescaped(name), ID: cut(uid)}
+		return Client{Kind: Alert, Name: alertName(name), ID: cut(uid)}
 	}
 	product, _, _ := strings.Cut(get("User-Agent"), "/")
 	if product == "Mozilla" { // as all browsers say
@@ -62,14 +64,51 @@ func RuleClient(namespace, group, rule string) Client {
 	return Client{Kind: Rule, Group: cut(group), GroupID: cut(namespace), Name: cut(rule)}
 }
 
-// unescaped returns a title. Grafana escapes what is not ASCII.
+// escapedText matches escaped bytes that are not ASCII.
+var escapedText = regexp.MustCompile(`(%[89A-F][0-9A-F])+`)
+
+// unescaped returns the title of a dashboard or panel. Grafana's pages escape some titles as a whole.
+// Its server escapes only what is not ASCII, and leaves a percent sign as it is (sanitizeHTTPHeaderValueForGRPC).
 func unescaped(title string) string {
-	if strings.Contains(title, "%") {
-		if decoded, err := url.PathUnescape(title); err == nil {
-			title = decoded
+	if !strings.Contains(title, "%") {
+		return cut(title)
+	}
+	if decoded, ok := decode(title, url.PathUnescape); ok {
+		return cut(decoded)
+	}
+	return cut(escapedText.ReplaceAllStringFunc(title[:min(len(title), 4*maxClientBytes)], func(part string) string {
+		decoded, _ := decode(part, url.PathUnescape)
+		return decoded
+	}))
+}
+
+// alertName returns the name of an alert, which Grafana escapes like the value of a form.
+func alertName(header string) string {
+	name, _ := decode(header, url.QueryUnescape)
+	return cut(name)
+}
+
+// decode unescapes a text. If that gives no UTF-8, the text was not escaped, and is returned as it is.
+func decode(text string, unescape func(string) (string, error)) (_ string, ok bool) {
+	if decoded, err := unescape(text); err == nil && utf8.ValidString(decoded) {
+		return decoded, true
+	}
+	return text, false
+}
+
+// joinAlertNames gives one name to an alert that version 0.5.0 has counted with plus signs for spaces.
+// Afterwards, several numbers may stand for the same Client.
+func (t *Tenant) joinAlertNames() {
+	for c := range t.numbers {
+		if c.Kind != Alert {
+			continue
+		}
+		escaped := c
+		escaped.Name = strings.ReplaceAll(c.Name, " ", "+")
+		if n, found := t.numbers[escaped]; found && escaped != c {
+			t.clients[n] = c
 		}
 	}
-	return cut(title)
 }
 
 func cut(text string) string {

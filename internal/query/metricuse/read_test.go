@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
 )
 
 var now = time.Unix(1_800_000_000, 0)
@@ -171,9 +173,29 @@ func TestClientOf(t *testing.T) {
 	for want, h := range map[Client]http.Header{
 		{Kind: Program, Name: "curl"}:                                {"User-Agent": {"curl/8"}},
 		{Kind: Alert, Name: "90%", ID: "u"}:                          {"X-Rule-Uid": {"u"}, "X-Rule-Name": {"90%"}},
+		{Kind: Alert, Name: "Oil+gas is low"}:                        {"X-Rule-Name": {"Oil%2Bgas+is+low"}},
+		{Kind: Panel, Group: "Oil+gas", Name: "5% Café"}:             {"X-Dashboard-Title": {"Oil+gas"}, "X-Panel-Title": {"5% Caf%C3%A9"}},
+		{Kind: Panel, Group: "5% €", Name: "100%effort"}:             {"X-Dashboard-Title": {"5%25%20%E2%82%AC"}, "X-Panel-Title": {"100%effort"}},
 		{Kind: Panel, Group: "Café", GroupID: "u", ID: "4"}:          {"X-Dashboard-Uid": {"u"}, "X-Dashboard-Title": {"Caf%C3%A9"}, "X-Panel-Id": {"4"}},
 		{Kind: Program, Name: strings.Repeat("€", maxClientBytes/3)}: {"User-Agent": {strings.Repeat("€", 1000)}},
 	} {
 		require.Equal(t, want, ClientOf(h))
+	}
+}
+
+func TestAnAlertThatWasCountedWithPlusSignsKeepsOneName(t *testing.T) {
+	sum := NewSum(1 << 20)
+	for node, name := range map[string]string{"old": "Tank+is+empty", "new": "Tank is empty"} {
+		table, r := NewTable(1<<20), NewRead(Query, now)
+		r.Client = Client{Kind: Alert, Name: name, ID: "t1"}
+		r.AddExpression(parse(t, "m"), now, time.Minute)
+		table.Count(1, r)
+		sum.Add(&Snapshot{Header{Node: quorate.NodeID{Name: node}}, table.Sections(1)})
+	}
+	tenant, err := sum.Tenant(1)
+	require.NoError(t, err)
+	require.Len(t, tenant.uses["m"], 2)
+	for _, u := range tenant.uses["m"] {
+		require.Equal(t, "Tank is empty", tenant.Client(&u).Name)
 	}
 }

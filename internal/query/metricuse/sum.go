@@ -62,6 +62,7 @@ func (s *Sum) Tenant(id quorate.TenantID) (*Tenant, error) {
 			return nil, err
 		}
 	}
+	t.joinAlertNames()
 	return t, nil
 }
 
