@@ -81,6 +81,7 @@ func (q *queryable) ExemplarQuerier(ctx context.Context) (storage.ExemplarQuerie
 	return &exemplarQuerier{
 		inner:  inner,
 		filter: of.filter,
+		note:   func(selectors [][]*labels.Matcher) { noteValues(ctx, "", selectors...) },
 		failed: func(err error) error { return fromStorage(ctx, err) },
 		warn:   func(of annotations.Annotations) { noteWarnings(ctx, of) },
 	}, nil
@@ -292,11 +293,15 @@ func (s chunkSeriesSet) Err() error { return s.failed(s.ChunkSeriesSet.Err()) }
 type exemplarQuerier struct {
 	inner  storage.ExemplarQuerier
 	filter seriesfilter.Filter
+	note   func(selectors [][]*labels.Matcher) // may be nil
 	failed func(error) error
 	warn   func(annotations.Annotations)
 }
 
 func (q *exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
+	if q.note != nil {
+		q.note(matchers)
+	}
 	if c, ok := q.inner.(io.Closer); ok {
 		defer c.Close() //nolint:errcheck // a completely read view has nothing to lose
 	}

@@ -36,7 +36,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 	routes := []route{
 		{"GET POST", "/query", a.withDefaultRollup(timed("/query"))},
 		{"GET POST", "/query_range", withOpenEnd(timetext.IsOpenEnd, timed("/query_range"))},
-		{"GET POST", "/query_exemplars", withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(timed("/query_exemplars")))},
+		{"GET POST", "/query_exemplars", withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.use.withValuesCounted(timed("/query_exemplars"))))},
 		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
 		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
 		{"POST", "/read", a.read()},

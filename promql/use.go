@@ -78,22 +78,23 @@ func (c useCounter) remoteRead(ctx context.Context, request *prompb.ReadRequest)
 	})
 }
 
-// listedValues is what upstream's handler of a label's values has asked for, so that nothing is parsed twice.
+// listedValues is what upstream's handler of a label's values or of exemplars has asked for, so that
+// nothing is parsed twice.
 type listedValues struct {
-	label     string
+	label     string // empty for exemplars
 	selectors [][]*labels.Matcher
 }
 
 type listedValuesKey struct{}
 
-// noteValues notes that the values of a label are listed.
-func noteValues(ctx context.Context, label string, matchers []*labels.Matcher) {
+// noteValues notes that the values of a label are listed, or exemplars if it is empty.
+func noteValues(ctx context.Context, label string, selectors ...[]*labels.Matcher) {
 	if l, ok := ctx.Value(listedValuesKey{}).(*listedValues); ok {
-		l.label, l.selectors = label, append(l.selectors, matchers)
+		l.label, l.selectors = label, append(l.selectors, selectors...)
 	}
 }
 
-// withValuesCounted counts the requests for a label's values. A list of metric names uses none of them.
+// withValuesCounted counts the requests for a label's values or for exemplars. A list of metric names uses none of them.
 func (c useCounter) withValuesCounted(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var l listedValues

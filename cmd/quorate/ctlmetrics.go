@@ -30,7 +30,8 @@ type ctlMetricsList struct {
 	Tenant  string `name:"tenant" nonempty:"" placeholder:"NAME" help:"Only this tenant's metrics (default: those of all)."`
 	By      string `name:"by" enum:"bytes,series,samples,last_query,queries,name" default:"bytes" placeholder:"ORDER" help:"Order: bytes, series or samples, the largest first; last_query or queries, the least used first; or name (default ${default})."`
 	Reverse bool   `name:"reverse" help:"Reverse the order."`
-	Unused  bool   `name:"unused" help:"Only metrics that no query or rule reads."`
+	Unused  bool   `name:"unused" help:"Only metrics that nothing reads by name."`
+	Days    int    `name:"days" placeholder:"N" help:"Count a metric as unused if nothing has read it by name in the last N days (default: since counting began)."`
 	Search  string `name:"search" placeholder:"TEXT" help:"Only metrics with this text in their name."`
 	Limit   int    `name:"limit" default:"50" placeholder:"N" help:"Maximum number of metrics (default ${default})."`
 }
@@ -41,13 +42,23 @@ func (c *ctlMetricsList) run(ctx context.Context, p process) error {
 		"tenant": {c.Tenant}, "sort": {c.By}, "reverse": {strconv.FormatBool(c.Reverse)}, "unused": {strconv.FormatBool(c.Unused)},
 		"search": {c.Search}, "limit": {strconv.Itoa(c.Limit)},
 	}
-	return c.report(ctx, p, "metrics", parameters, &list, func(out, notes *strings.Builder) {
+	if c.Days != 0 {
+		parameters.Set("days", strconv.Itoa(c.Days))
+	}
+	err := c.report(ctx, p, "metrics", parameters, &list, func(out, notes *strings.Builder) {
 		writeMetrics(out, list.Metrics...)
 		unused := cmp.Or(list.Unused, new(metricreport.Total))
 		fmt.Fprintf(notes, "\nShown: %d of %d. All metrics take %s in one replica, the %s %s.\n",
 			len(list.Metrics), list.Matched, sizeOf(list.Total.Cost), counttext.Of(unused.Metrics, "unused one", "unused ones"), sizeOf(unused.Cost))
+		if list.Days > 0 {
+			fmt.Fprintf(notes, "Unused means not read by name for %s.\n", counttext.Of(list.Days, "day", "days"))
+		}
 		writeCoverage(notes, list.Coverage)
 	})
+	if err == nil && list.Days != c.Days {
+		_, err = fmt.Fprintln(p.stderr, "warning: The node runs an older version, which ignores --days.")
+	}
+	return err
 }
 
 // metricArgument is the argument for a metric.
@@ -75,6 +86,9 @@ func (c *ctlMetricsDescribe) run(ctx context.Context, p process) error {
 		for _, u := range d.Users {
 			if u.Kind == "rule" && !u.Stored {
 				u.Text += " (removed or changed)"
+			}
+			if u.Scan && u.Via != "scan" {
+				u.Via += " (scan)"
 			}
 			fmt.Fprintf(out, "%d\t%s\t%v\t%s\t%s\n", u.Count, timeOrNever(u.Last), model.Duration(time.Duration(u.LookbackSeconds)*time.Second), u.Via, printable(u.Text))
 		}
@@ -151,11 +165,15 @@ func (f *adminFlags) report(ctx context.Context, p process, path string, paramet
 }
 
 func writeMetrics(out *strings.Builder, rows ...metricreport.Row) {
-	out.WriteString("TENANT\tMETRIC\tBYTES\tSERIES\tSAMPLES\tLAST QUERY\tQUERIES\tRULES\tEXPORTS\n")
+	out.WriteString("TENANT\tMETRIC\tBYTES\tSERIES\tSAMPLES\tLAST QUERY\tQUERIES\tRULES\tEXPORTS\tSCANS\tUSED\n")
 	for _, r := range rows {
 		use := cmp.Or(r.Use, new(metricreport.Use))
-		fmt.Fprintf(out, "%s\t%s\t%s\t%d\t%d\t%s\t%d\t%d\t%d\n",
-			r.Tenant, printable(r.Metric), sizeOf(r.Cost), r.Series, r.Samples, timeOrNever(use.LastQuery), use.Queries, use.Rules, use.Exports)
+		used := "yes"
+		if use.Unused {
+			used = "no"
+		}
+		fmt.Fprintf(out, "%s\t%s\t%s\t%d\t%d\t%s\t%d\t%d\t%d\t%d\t%s\n",
+			r.Tenant, printable(r.Metric), sizeOf(r.Cost), r.Series, r.Samples, timeOrNever(use.LastQuery), use.Queries, use.Rules, use.Exports, use.Scans, used)
 	}
 }
 

@@ -12,6 +12,8 @@ func TestCtlMetrics(t *testing.T) {
 		"list --by=last_query --unused": {
 			`{"metrics":[{"tenant":"a","metric":"two\nlines","bytes":12}]}`, "sort=last_query&tenant=&unused=true", `a +"two\\nlines" +12B +0 +0 +never`,
 		},
+		"list --days=30": {`{"days":30,"metrics":[{"metric":"m","use":{"unused":true,"scans":7}}]}`, "days=30", `(?s)SCANS +USED.* 7 +no`},
+		"describe m":     {`{"users":[{"text":"curl","via":"export","scan":true}]}`, "metric=m", `export \(scan\) +curl`},
 		"describe m --tenant=a": {
 			`{"labels":[{"name":"pod","values":9,"unused":true}],"users":[{"kind":"rule","text":"r","via":"query","lookback_seconds":300}]}`,
 			"describe/metric?metric=m&tenant=a", `(?s)pod +9 +unused.*5m +query +r \(removed`,

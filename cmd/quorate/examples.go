@@ -86,6 +86,7 @@ quorate ctl tenants delete acme
 quorate ctl tenants recover acme
 
 quorate ctl metrics list --unused
+quorate ctl metrics list --unused --days=30
 quorate ctl metrics list --tenant=acme --search=http --by=series --limit=10
 quorate ctl metrics describe http_requests_total --tenant=acme
 quorate ctl metrics savings http_requests_total --keep=7d

@@ -56,7 +56,7 @@ func (n *Node) openFollowing() (err error) {
 func newFollowers(source *reader.Reader, client *metasvc.Client, limits *tenantLimits, control *access.Control, use *metricUse, s *config.Config, logger *slog.Logger) *follow.Handler {
 	return &follow.Handler{
 		Source: source, Metadata: followedMetadata{router.ClientMeta{Client: client}, limits}, Tenancy: tenancyOf(s), Logger: logger,
-		Began:   use.countStream,
+		Count:   use.countStream,
 		Recheck: func(r *http.Request) error { return control.Recheck(r, access.Read) },
 		Tenant: func(ctx context.Context, name string) (quorate.TenantID, error) {
 			tenant, found, err := client.Tenant(ctx, name)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/transfer/forward"
 )
 
 // metricUse counts, keeps and reports the use of metrics.
@@ -30,9 +31,12 @@ func (n *Node) openUse(newNode bool) *metricUse {
 		Cluster: usesync.Metadata{Client: n.meta.Client}, Peers: n.member.port, Exhausted: n.replicas.Exhausted, Now: u.now, Logger: n.logger,
 	})
 	u.reports = metricreport.New(metricreport.Config{
-		Storage: n.data.Reader, Gather: u.keeper.Gather,
+		Storage: n.data.Reader, Gather: u.keeper.Gather, Now: u.now,
 		Rules: func(tenant quorate.TenantID) *metricuse.Tenant {
-			return ruler.UseOf(n.meta.Client.Map(), tenant, u.now(), n.live.Current().Query.Lookback)
+			m, now := n.meta.Client.Map(), u.now()
+			use := ruler.UseOf(m, tenant, now, n.live.Current().Query.Lookback)
+			forward.CountUse(use, m, tenant, now)
+			return use
 		},
 	})
 	return u

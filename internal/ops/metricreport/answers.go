@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/metricuse"
 )
 
 // Coverage says how far the figures of a report can be trusted.
@@ -23,6 +24,8 @@ type Cost = cardinality.Cost
 // List is the report about many metrics.
 type List struct {
 	Coverage
+	// Days is for how many days an unused metric has not been read by name, or 0 for never.
+	Days int `json:"days,omitempty"`
 	// Total and Unused sum up stored metrics, whether they are listed or not.
 	Total  Total  `json:"total"`
 	Unused *Total `json:"unused,omitempty"`
@@ -48,18 +51,26 @@ type Row struct {
 
 // Use sums up the reads of a metric.
 type Use struct {
-	// Unused means that it has neither Queries nor Rules.
+	// Unused means that no request, rule or forwarder reads it by name; see also List.Days.
 	Unused bool `json:"unused"`
-	// Queries include evaluations of rules, and lists of series or label values.
+	// ByName is the number of requests that were no scans: Queries, and a part of Exports.
+	ByName     int64     `json:"by_name"`
+	LastByName time.Time `json:"last_by_name,omitzero"`
+	// Queries include evaluations of rules, and lists of series, label values or exemplars.
 	Queries   int64     `json:"queries"`
 	LastQuery time.Time `json:"last_query,omitzero"`
 	// Rules is the number of stored rules that read it.
-	Rules      int64     `json:"rules"`
+	Rules int64 `json:"rules"`
+	// Forwarders is the number of forwarders that select it by name.
+	Forwarders int64 `json:"forwarders"`
+	// Exports include those that are also Scans.
 	Exports    int64     `json:"exports"`
 	LastExport time.Time `json:"last_export,omitzero"`
-	// Scans are requests about no particular metric, such as {__name__=~".+"}.
-	Scans int64 `json:"scans"`
-	// LookbackSeconds is the largest age that a query or rule has asked for.
+	// Scans are requests about no particular metric, such as {job="a"}, or with __ignore_usage__.
+	// Each forwarder that sends the metric without naming it counts as one.
+	Scans    int64     `json:"scans"`
+	LastScan time.Time `json:"last_scan,omitzero"`
+	// LookbackSeconds is the largest age that a read by name has asked for.
 	LookbackSeconds int64 `json:"lookback_seconds"`
 }
 
@@ -94,7 +105,9 @@ type User struct {
 	GroupID string `json:"group_id,omitempty"`
 	Name    string `json:"name,omitempty"`
 	ID      string `json:"id,omitempty"`
-	// Stored means a rule that exists and reads the metric now.
+	// Scan means that these reads do not make the metric used.
+	Scan bool `json:"scan,omitempty"`
+	// Stored means a rule or forwarder that exists and reads the metric now.
 	Stored          bool                `json:"stored,omitempty"`
 	Count           int64               `json:"count"`
 	Last            time.Time           `json:"last,omitzero"`
@@ -103,6 +116,18 @@ type User struct {
 	AllLabels       bool                `json:"all_labels"`
 	Without         []string            `json:"without,omitempty"`
 	PerSeries       bool                `json:"per_series"`
+}
+
+// Browses reports whether the user does not depend on the metric: a client or a dashboard's variable
+// that only scans it. A rule, alert or panel over {job="a"} also scans, but its result changes with the metric.
+func (u User) Browses() bool {
+	switch {
+	case u.Via != metricuse.Scan.String():
+		return false
+	case u.Kind == metricuse.Panel.String():
+		return u.ID == "" && u.Name == ""
+	}
+	return u.Kind != metricuse.Rule.String() && u.Kind != metricuse.Alert.String()
 }
 
 // Needs reports whether the user's results change if a label is summed away.

@@ -131,7 +131,7 @@ func usersOf(readings map[reader]*reading) []User {
 	}) {
 		c, of := by.client, readings[by]
 		u := User{
-			Kind: c.Kind.String(), Text: textOf(c), Via: by.via.String(), Group: c.Group, GroupID: c.GroupID, Name: c.Name, ID: c.ID,
+			Kind: c.Kind.String(), Text: textOf(c), Via: by.via.String(), Scan: !by.via.IsUse(), Group: c.Group, GroupID: c.GroupID, Name: c.Name, ID: c.ID,
 			Stored: of.stored, Count: of.Count, Last: timeOf(of.Last), LookbackSeconds: of.Lookback / 1000,
 			Labels: make(map[string][]string), AllLabels: of.All, Without: of.Without, PerSeries: of.PerSeries,
 		}
@@ -157,6 +157,8 @@ func textOf(c metricuse.Client) string {
 		return "Grafana alert " + name
 	case c.Kind == metricuse.Rule:
 		return "rule group " + group + ", rule " + name
+	case c.Kind == metricuse.Forwarder:
+		return "forwarder " + name
 	case named:
 		return name[1 : len(name)-1]
 	}

@@ -8,13 +8,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/query/metricuse"
 )
 
 // The default and the maximum of a list's limit.
 const defaultLimit, maxLimit = 100, 100_000
+
+// maxDays keeps the parameter days within a time.Duration.
+const maxDays = 36_500
 
 // listOptions say which rows a list has.
 type listOptions struct {
@@ -23,9 +28,11 @@ type listOptions struct {
 	reverse, unused bool
 	needsUse        bool
 	limit           int
+	days            int       // 0 for all that are counted
+	from            time.Time // the beginning of those days, or zero
 }
 
-func parseListOptions(p url.Values) (o listOptions, err error) {
+func parseListOptions(p url.Values, now time.Time) (o listOptions, err error) {
 	switch by := p.Get("sort"); by { // the best candidates for a saving come first
 	case "", "bytes":
 		o.order = func(a, b Row) int { return cmp.Compare(b.Bytes, a.Bytes) }
@@ -34,9 +41,13 @@ func parseListOptions(p url.Values) (o listOptions, err error) {
 	case "samples":
 		o.order = func(a, b Row) int { return cmp.Compare(b.Samples, a.Samples) }
 	case "last_query":
-		o.order, o.needsUse = func(a, b Row) int { return a.Use.LastQuery.Compare(b.Use.LastQuery) }, true
+		o.order, o.needsUse = func(a, b Row) int {
+			return cmp.Or(a.Use.LastQuery.Compare(b.Use.LastQuery), a.Use.LastByName.Compare(b.Use.LastByName))
+		}, true
 	case "queries":
-		o.order, o.needsUse = func(a, b Row) int { return cmp.Compare(a.Use.Queries, b.Use.Queries) }, true
+		o.order, o.needsUse = func(a, b Row) int {
+			return cmp.Or(cmp.Compare(a.Use.Queries, b.Use.Queries), cmp.Compare(a.Use.ByName, b.Use.ByName))
+		}, true
 	case "name":
 		o.order = func(a, b Row) int { return strings.Compare(a.Metric, b.Metric) }
 	default:
@@ -50,7 +61,13 @@ func parseListOptions(p url.Values) (o listOptions, err error) {
 	if o.limit, err = intOf(p, "limit", defaultLimit); err != nil || o.limit < 1 || o.limit > maxLimit {
 		return o, quorate.Errorf(quorate.Invalid, "limit %q must be a number from 1 to %d", p.Get("limit"), maxLimit)
 	}
-	o.search, o.needsUse = strings.ToLower(p.Get("search")), o.needsUse || o.unused
+	if o.days, err = intOf(p, "days", 0); err != nil || o.days < 0 || o.days > maxDays {
+		return o, quorate.Errorf(quorate.Invalid, "days %q must be a number from 1 to %d, or 0 for all", p.Get("days"), maxDays)
+	}
+	if o.days > 0 {
+		o.from = now.Add(-time.Duration(o.days) * 24 * time.Hour)
+	}
+	o.search, o.needsUse = strings.ToLower(p.Get("search")), o.needsUse || o.unused || o.days > 0
 	return o, nil
 }
 
@@ -76,20 +93,23 @@ func (o listOptions) first(rows []Row) []Row {
 
 // List reports the metrics of some tenants. Its error is of kind Invalid for a wrong parameter.
 func (r *Reporter) List(ctx context.Context, parameters url.Values, scopes ...Scope) (List, error) {
-	o, err := parseListOptions(parameters)
+	o, err := parseListOptions(parameters, r.config.Now())
 	if err != nil {
 		return List{}, err
 	}
-	report, list := r.begin(ctx, scopes...), List{Metrics: []Row{}}
+	report, list := r.begin(ctx, scopes...), List{Days: o.days, Metrics: []Row{}}
 	if !report.Confined {
 		list.Unused = new(Total)
 	} else if o.needsUse {
-		return List{}, quorate.Errorf(quorate.Invalid, "a request that is confined to some series sees no use, so it cannot have unused, sort=last_query or sort=queries")
+		return List{}, quorate.Errorf(quorate.Invalid, "a request that is confined to some series sees no use, so it cannot have unused, days, sort=last_query or sort=queries")
 	}
 	for _, s := range scopes {
 		if err := report.addRows(ctx, s, o, &list); err != nil {
 			return List{}, fmt.Errorf("metrics of tenant %q: %w", s.Name, err)
 		}
+	}
+	if o.days > 0 && report.Since.After(o.from) {
+		report.note("Use has not been counted for all of the last %s, so an unused metric may have been read in that time.", counttext.Of(o.days, "day", "days"))
 	}
 	list.Coverage, list.Metrics = report.Coverage, o.first(list.Metrics)
 	return list, nil
@@ -106,6 +126,9 @@ func (r *report) addRows(ctx context.Context, s Scope, o listOptions, list *List
 		if uses, err = r.uses(ctx, s, namesOf(costs)); err != nil {
 			return err
 		}
+	}
+	for _, use := range uses {
+		use.Unused = use.unusedAfter(o.from)
 	}
 	add := func(row Row) {
 		if o.unused && !row.Use.Unused || !strings.Contains(strings.ToLower(row.Metric), o.search) {
@@ -126,7 +149,9 @@ func (r *report) addRows(ctx context.Context, s Scope, o listOptions, list *List
 		add(Row{s.Name, m.Metric, m.Cost, use})
 	}
 	for name, use := range uses {
-		add(Row{Tenant: s.Name, Metric: name, Use: use})
+		if !use.Unused { // a name that is not stored is listed only while something asks for it
+			add(Row{Tenant: s.Name, Metric: name, Use: use})
+		}
 	}
 	return nil
 }

@@ -69,8 +69,8 @@ func (r *Reporter) NameStats(ctx context.Context, parameters url.Values, s Scope
 	}
 	records := []NameStat{}
 	for name, use := range uses {
-		// A rule that has not run yet counts, because le=0 is how people find what to drop.
-		queries, last := cmp.Or(use.Queries, use.Rules), max(use.LastQuery.Unix(), 0)
+		// All that makes a metric used counts, because le=0 is how people find what to drop.
+		queries, last := cmp.Or(use.ByName, use.Rules+use.Forwarders), max(use.LastByName.Unix(), 0)
 		if ctx.Err() == nil && (maxQueries < 0 || queries <= int64(maxQueries)) && pattern.MatchString(name) {
 			records = append(records, NameStat{name, queries, last, last})
 		}

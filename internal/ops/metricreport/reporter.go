@@ -42,8 +42,10 @@ type Config struct {
 	Storage Storage
 	// Gather returns the cluster's counts for a tenant, or for all if it is 0.
 	Gather func(ctx context.Context, tenant quorate.TenantID) *metricuse.Sum
-	// Rules returns the use that one evaluation of each stored rule would have.
+	// Rules returns the use that one evaluation of each stored rule would have, and that of the forwarders.
 	Rules func(tenant quorate.TenantID) *metricuse.Tenant
+	// Now returns the present.
+	Now func() time.Time
 }
 
 // Reporter makes reports. It is safe for concurrent use.
@@ -148,7 +150,7 @@ type match struct {
 	of      *metricuse.Tenant
 	uses    []metricuse.Use
 	metrics []string
-	// stored means that the uses stand for stored rules, not for requests.
+	// stored means that the uses stand for stored rules and forwarders, not for requests.
 	stored bool
 }
 
@@ -200,29 +202,62 @@ func (m match) client(u *metricuse.Use, s Scope) metricuse.Client {
 // total sums up the uses.
 func (m match) total() (total Use) {
 	for _, u := range m.uses {
-		switch {
-		case m.stored && u.Via.IsUse():
-			total.add(Use{Rules: u.Count, LookbackSeconds: u.Lookback / 1000})
-		case m.stored:
-		case u.Via.IsUse():
-			total.add(Use{Queries: u.Count, LastQuery: timeOf(u.Last), LookbackSeconds: u.Lookback / 1000})
-		case u.Via == metricuse.Export:
-			total.add(Use{Exports: u.Count, LastExport: timeOf(u.Last)})
-		default:
-			total.Scans += u.Count
+		if m.stored {
+			total.add(storedUse(&u))
+		} else {
+			total.add(countedUse(&u))
 		}
 	}
 	return total
 }
 
+// storedUse returns what a rule or forwarder adds to the use of a metric.
+func storedUse(u *metricuse.Use) Use {
+	switch u.Via {
+	case metricuse.Export:
+		return Use{Forwarders: u.Count}
+	case metricuse.ExportScan:
+		return Use{Scans: u.Count}
+	case metricuse.Scan: // the rule's evaluations are counted
+		return Use{}
+	default:
+		return Use{Rules: u.Count, LookbackSeconds: u.Lookback / 1000}
+	}
+}
+
+// countedUse returns what requests add to the use of a metric.
+func countedUse(u *metricuse.Use) (use Use) {
+	last := timeOf(u.Last)
+	if u.Via.IsUse() {
+		use.ByName, use.LastByName, use.LookbackSeconds = u.Count, last, u.Lookback/1000
+	} else {
+		use.Scans, use.LastScan = u.Count, last
+	}
+	switch {
+	case u.Via.IsExport():
+		use.Exports, use.LastExport = u.Count, last
+	case u.Via.IsUse():
+		use.Queries, use.LastQuery = u.Count, last
+	}
+	return use
+}
+
 func (u *Use) add(other Use) {
+	u.ByName += other.ByName
 	u.Queries += other.Queries
 	u.Rules += other.Rules
+	u.Forwarders += other.Forwarders
 	u.Exports += other.Exports
 	u.Scans += other.Scans
+	u.LastByName, u.LastScan = later(u.LastByName, other.LastByName), later(u.LastScan, other.LastScan)
 	u.LastQuery, u.LastExport = later(u.LastQuery, other.LastQuery), later(u.LastExport, other.LastExport)
 	u.LookbackSeconds = max(u.LookbackSeconds, other.LookbackSeconds)
-	u.Unused = u.Queries == 0 && u.Rules == 0
+	u.Unused = u.unusedAfter(time.Time{})
+}
+
+// unusedAfter reports whether nothing has read the metric by name after a time, and nothing is set up to.
+func (u *Use) unusedAfter(t time.Time) bool {
+	return u.Rules == 0 && u.Forwarders == 0 && !u.LastByName.After(t)
 }
 
 // timeOf returns a time in ms, or the zero time for 0.

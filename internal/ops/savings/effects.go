@@ -23,7 +23,7 @@ func (a *Advice) addEffects(users []metricreport.User, c Change) {
 	var order []identity
 	reads := make(map[identity][]metricreport.User) // one may read several metrics, or in several ways
 	for _, u := range users {
-		if u.Via == "scan" || u.Kind == "rule" && !u.Stored {
+		if u.Browses() || u.Kind == "rule" && !u.Stored {
 			continue
 		}
 		id := identity{u.Text, u.GroupID, u.ID}

@@ -16,23 +16,25 @@ type Kind uint8
 
 // The kinds of clients.
 const (
-	Others  Kind = iota // all for which there is no room
-	Program             // known by its User-Agent
-	Panel               // of a Grafana dashboard, or its variables
-	Alert               // of Grafana
-	Rule                // of this cluster
-	kinds
+	Others    Kind = iota // all for which there is no room
+	Program               // known by its User-Agent
+	Panel                 // of a Grafana dashboard, or its variables
+	Alert                 // of Grafana
+	Rule                  // of this cluster
+	Forwarder             // of this cluster; known from its settings, and never stored
 )
 
 // String returns the word for the kind.
-func (k Kind) String() string { return [kinds]string{"others", "client", "panel", "alert", "rule"}[k] }
+func (k Kind) String() string {
+	return [...]string{"others", "client", "panel", "alert", "rule", "forwarder"}[k]
+}
 
 // Client is who reads a metric.
 type Client struct {
 	Kind Kind
 	// Group and GroupID are the title and UID of a dashboard, or the name and namespace of a rule group.
 	Group, GroupID string
-	// Name and ID are those of a panel, alert, rule or program.
+	// Name and ID are those of a panel, alert, rule, forwarder or program.
 	Name, ID string
 	// Shared means that it reads several tenants at once, so it may be the secret of another tenant.
 	Shared bool

@@ -4,7 +4,7 @@
 //
 // Counting looks only at the request, never at its result or at an index. So cached, empty and failed
 // queries count alike. Selectors that name no metric are kept as patterns, which Tenant.Matches
-// resolves for a report.
+// resolves for a report. A read by name is use, in whatever way. Any other read is a scan (isScan).
 //
 // Invariants: a Table stays within its budget, at the cost of its largest tenant. A bound never makes
 // a metric or label look unused: the Table either records more use than there was, or notes until when

@@ -154,9 +154,8 @@ func (r *Read) info(e *parser.Call, d demand) {
 	}
 	if !slices.ContainsFunc(joined.matchers, isAboutName) {
 		joined.matchers = append(joined.matchers, &labels.Matcher{Type: labels.MatchEqual, Name: nameLabel, Value: "target_info"})
-	} else if !slices.ContainsFunc(joined.matchers, func(m *labels.Matcher) bool {
-		return isAboutName(m) && (m.Type == labels.MatchEqual || m.Type == labels.MatchRegexp)
-	}) { // as in Prometheus' effectiveInfoNameMatchers
+	} else if !slices.ContainsFunc(joined.matchers, func(m *labels.Matcher) bool { return isAboutName(m) && isPositive(m.Type) }) {
+		// As in Prometheus' effectiveInfoNameMatchers.
 		joined.matchers = append(joined.matchers, labels.MustNewMatcher(labels.MatchRegexp, nameLabel, ".+_info"))
 	}
 	r.selectors = append(r.selectors, joined)

@@ -80,7 +80,7 @@ func (n *Needs) addLabel(l Label) {
 		}
 	}
 	switch {
-	case l.Name == nameLabel, l.Name == "": // label_replace may have an empty source
+	case l.Name == nameLabel, l.Name == ignoreLabel, l.Name == "": // label_replace may have an empty source
 	case len(n.Labels) >= maxLabels || len(l.Name) > maxLabelBytes:
 		n.All, n.Without = true, nil
 	default:

@@ -35,35 +35,58 @@ var patternCodec = structcodec.For[pattern]()
 
 func isPattern(key string) bool { return strings.HasPrefix(key, patternMark) }
 
-func isAboutName(m *labels.Matcher) bool { return m.Name == nameLabel }
+// decodePattern returns the pattern of a key, and whether it is intact.
+func decodePattern(key string) (p pattern, ok bool) {
+	c := cursor.Cursor{B: []byte(key[len(patternMark):])}
+	patternCodec.Read(&c, &p, version)
+	return p, !c.Bad
+}
 
-// isSpecific reports whether a matcher asks for particular values, as ="api" and =~"node_.*" do. Unlike
-// !="api" and =~".+", they reject both the empty value and an arbitrary one.
-func isSpecific(m *labels.Matcher) bool { return !m.Matches("") && !m.Matches("qzx_jqv") }
+// mayBeUse reports whether the reads under a key can make a metric used. It compiles no regular
+// expression, so it is also true for some scans.
+func mayBeUse(key string) bool {
+	if !isPattern(key) {
+		return true
+	}
+	p, ok := decodePattern(key)
+	return !ok || slices.ContainsFunc(p.Selectors, func(selector []matcher) bool {
+		return slices.ContainsFunc(selector, func(m matcher) bool { return m.Name == nameLabel && isPositive(labels.MatchType(m.Type)) })
+	})
+}
 
 // patternOf returns the key under which a request's selectors without a name count, and in which way.
 func patternOf(unnamed, named []target, via Via) (string, Via) {
 	var p pattern
+	onlyScans := true
 	for _, t := range unnamed {
 		// Other labels are left out if possible. Their values follow the variables of a dashboard, so
 		// they would make many patterns.
-		byName := slices.ContainsFunc(t.selector.matchers, func(m *labels.Matcher) bool { return isAboutName(m) && isSpecific(m) })
+		byName := slices.ContainsFunc(t.selector.matchers, picksNames)
 		if !byName && via == List {
 			continue // any metric with these labels would give the same list
 		}
 		var kept []matcher
 		for _, m := range t.selector.matchers {
-			if !byName || isAboutName(m) {
+			if !byName || isAboutName(m) || m.Name == ignoreLabel {
 				kept = append(kept, matcher{uint8(m.Type), m.Name, m.Value})
 			}
 		}
 		p.Selectors = append(p.Selectors, kept)
+		onlyScans = onlyScans && (!byName || isIgnored(t.selector.matchers))
 	}
 	if len(p.Selectors) == 0 {
-		p.Selectors, via, named = [][]matcher{nil}, Scan, nil
+		p.Selectors = [][]matcher{nil}
+	}
+	if onlyScans {
+		named = nil
+	}
+	if onlyScans && via != Export {
+		via = Scan
 	}
 	for _, t := range named {
-		p.Named = append(p.Named, t.name)
+		if !isIgnored(t.selector.matchers) {
+			p.Named = append(p.Named, t.name)
+		}
 	}
 	p.Selectors, p.Named = slices.CompactFunc(p.Selectors, slices.Equal), slices.Compact(p.Named)
 	return string(patternCodec.Append([]byte(patternMark), &p, version)), via
@@ -90,9 +113,9 @@ func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use
 			visit(uses, []string{key})
 			continue
 		}
-		p := rankedKey{key: key}
+		p, mayUse := rankedKey{key: key}, mayBeUse(key)
 		for _, u := range uses {
-			if u.Via.IsUse() {
+			if u.Via.IsUse() && mayUse {
 				p.last = max(p.last, u.Last)
 			}
 		}
@@ -101,9 +124,8 @@ func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use
 	slices.SortFunc(patterns, func(a, b rankedKey) int { return cmp.Compare(b.last, a.last) })
 	left := maxResolved
 	for _, ranked := range patterns {
-		var p pattern
-		c := cursor.Cursor{B: []byte(ranked.key[len(patternMark):])}
-		if patternCodec.Read(&c, &p, version); c.Bad || len(p.Selectors) > left {
+		p, ok := decodePattern(ranked.key)
+		if !ok || len(p.Selectors) > left {
 			t.forgotten = max(t.forgotten, ranked.last)
 			continue
 		}
@@ -121,30 +143,28 @@ func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use
 func (p *pattern) resolve(ctx context.Context, index Index, uses []Use, visit func([]Use, []string)) error {
 	meant := make(map[string]bool) // false for a metric that is only scanned
 	for _, selector := range p.Selectors {
-		names, specific, err := index.resolve(ctx, selector)
+		names, scan, err := index.resolve(ctx, selector)
 		if err != nil {
 			return err
 		}
 		for _, name := range names {
-			meant[name] = meant[name] || specific || 2*len(names) <= len(index.Names)
+			meant[name] = meant[name] || !scan
 		}
 	}
 	var used, scanned, counted []string
 	for name, isMeant := range meant {
 		switch _, named := slices.BinarySearch(p.Named, name); {
+		case !isMeant:
+			scanned = append(scanned, name)
 		case named:
 			counted = append(counted, name)
-		case isMeant:
-			used = append(used, name)
 		default:
-			scanned = append(scanned, name)
+			used = append(used, name)
 		}
 	}
 	scans, uncounted := slices.Clone(uses), slices.Clone(uses)
 	for i, u := range uses {
-		if uncounted[i].Count = 0; u.Via.IsUse() {
-			scans[i].Via = Scan
-		}
+		scans[i].Via, uncounted[i].Count = u.Via.asScan(), 0
 	}
 	visit(uses, used)
 	visit(scans, scanned)
@@ -152,8 +172,8 @@ func (p *pattern) resolve(ctx context.Context, index Index, uses []Use, visit fu
 	return nil
 }
 
-// resolve returns the metrics of a selector, and whether one of its matchers is specific.
-func (x Index) resolve(ctx context.Context, selector []matcher) (names []string, specific bool, err error) {
+// resolve returns the metrics of a selector, and whether it is a scan.
+func (x Index) resolve(ctx context.Context, selector []matcher) (names []string, scan bool, err error) {
 	matchers, byName := make([]*labels.Matcher, len(selector)), true
 	for i, m := range selector {
 		if labels.MatchType(m.Type) > labels.MatchNotRegexp {
@@ -162,16 +182,16 @@ func (x Index) resolve(ctx context.Context, selector []matcher) (names []string,
 		if matchers[i], err = labels.NewMatcher(labels.MatchType(m.Type), m.Name, m.Value); err != nil {
 			return nil, false, err
 		}
-		specific, byName = specific || isSpecific(matchers[i]), byName && m.Name == nameLabel
+		byName = byName && (m.Name == nameLabel || m.Name == ignoreLabel)
 	}
-	if !byName {
+	if scan = isScan(matchers); !byName {
 		names, err = x.Select(ctx, matchers)
-		return names, specific, err
+		return names, scan, err
 	}
 	for _, name := range x.Names {
 		if matchesName(matchers, name) {
 			names = append(names, name)
 		}
 	}
-	return names, specific, ctx.Err()
+	return names, scan, ctx.Err()
 }

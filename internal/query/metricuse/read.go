@@ -15,20 +15,33 @@ const nameLabel = model.MetricNameLabel
 // Via is the way in which a metric is read. Its values are stored.
 type Via uint8
 
-// The ways to read a metric.
+// The ways to read a metric. Version 0.5.0 takes a snapshot with any other than the first four for damaged.
 const (
 	Query  Via = iota // PromQL
-	List              // a list of series or label values, as for a dashboard's variable
-	Scan              // a query or list that is about no particular metric
-	Export            // export, remote read, federation or a stream
-	vias
+	List              // a list of series, label values or exemplars, as for a dashboard's variable
+	Scan              // a query or list that is about no particular metric, or any read with __ignore_usage__
+	Export            // export, remote read, federation, a stream or a forwarder
+	// ExportScan is an Export that is about no particular metric. It is stored as an Export of a
+	// pattern, and only Tenant.Matches tells the two apart.
+	ExportScan
 )
 
 // String returns the word for the way.
-func (v Via) String() string { return [vias]string{"query", "list", "scan", "export"}[v] }
+func (v Via) String() string { return [...]string{"query", "list", "scan", "export", "export"}[v] }
 
 // IsUse reports whether a metric that is read in this way counts as used.
-func (v Via) IsUse() bool { return v == Query || v == List }
+func (v Via) IsUse() bool { return v != Scan && v != ExportScan }
+
+// IsExport reports whether the samples go to another system.
+func (v Via) IsExport() bool { return v == Export || v == ExportScan }
+
+// asScan returns the way of the same read if it is about no particular metric.
+func (v Via) asScan() Via {
+	if v.IsExport() {
+		return ExportScan
+	}
+	return Scan
+}
 
 // Read is what one request selects. It points into the request.
 type Read struct {
@@ -86,7 +99,7 @@ func (r *Read) AddSeries(from int64, selectors ...[]*labels.Matcher) {
 	}
 }
 
-// AddValues adds a selector for which the values of a label are listed.
+// AddValues adds a selector for which the values of a label are listed, or without a label, its exemplars.
 func (r *Read) AddValues(from int64, label string, matchers []*labels.Matcher) {
 	r.selectors = append(r.selectors, selector{matchers, r.with(Needs{}, Listed, label), from})
 }
@@ -109,6 +122,16 @@ func (r *Read) Map(change func([]*labels.Matcher) ([]*labels.Matcher, bool)) *Re
 		}
 	}
 	return mapped
+}
+
+// viaOf returns the way in which the request reads some targets.
+func (r *Read) viaOf(targets []target) Via {
+	for _, t := range targets {
+		if !isIgnored(t.selector.matchers) {
+			return r.via
+		}
+	}
+	return Scan
 }
 
 // split returns the selectors that name no metric, and the metrics that the others name, sorted.

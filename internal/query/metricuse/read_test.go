@@ -124,7 +124,11 @@ func matches(t *testing.T, tenant *Tenant) string {
 	require.NoError(t, tenant.Matches(t.Context(), index, func(uses []Use, metrics []string) {
 		for _, u := range uses {
 			for _, name := range metrics {
-				counts[name+":"+u.Via.String()] += u.Count
+				way := u.Via.String()
+				if u.Via == ExportScan {
+					way += "-scan"
+				}
+				counts[name+":"+way] += u.Count
 			}
 		}
 	}))
@@ -138,32 +142,102 @@ func matches(t *testing.T, tenant *Tenant) string {
 
 func TestAQueryCountsOnceForEachMetricThatItMeans(t *testing.T) {
 	for query, want := range map[string]string{
-		`b / a1 / b`:                           "a1:query=1 b:query=1",
-		`{__name__=~"b|c"} + b`:                "b:query=1 c:query=1",
-		`{__name__=~"a.*", job="none"}`:        "a1:query=1 a2:query=1",
-		`{__name__=~"a.*", __name__!="a2"}`:    "a1:query=1",
-		`{__name__=~"a.*"} + {job="x"} + a1`:   "a1:query=1 a2:query=1",
-		`{__name__=~".+", job="y"}`:            "b:query=1",
-		`info(b, {__name__!="x"})`:             "b:query=1",
-		`{le!=""}`:                             "b:query=1",
-		`count by (__name__) ({__name__!=""})`: "a1:scan=1 a2:scan=1 b:scan=1",
-		`{job=~".+"} and {job="y"}`:            "a1:scan=1 a2:scan=1 b:query=1",
-		`{__name__="\xff"} + vector(1)`:        "",
+		`b / a1 / b`:                         "a1:query=1 b:query=1",
+		`{__name__=~"b|c"} + b`:              "b:query=1 c:query=1",
+		`{__name__=~"a.*", job="none"}`:      "a1:query=1 a2:query=1",
+		`{__name__=~"a.*", __name__!="a2"}`:  "a1:query=1",
+		`{__name__=~"a.*"} + {job="x"} + a1`: "a1:query=1 a2:query=1",
+		`{__name__=~"a.*|", job="x"}`:        "a1:query=1 a2:query=1",
+		`{__name__=~"b.*"}`:                  "b:query=1",
+		`{__name__=~"q.*|b.?"}`:              "b:query=1",
+		`info(b, {__name__!="x"})`:           "b:query=1",
+		`{__name__="\xff"} + vector(1)`:      "",
 	} {
 		require.Equal(t, want, matches(t, counted(t, query)), query)
 	}
 }
 
+func TestSelectorsThatPickNoNamesAreScans(t *testing.T) {
+	const all = "a1:scan=1 a2:scan=1 b:scan=1"
+	for query, want := range map[string]string{
+		`count by (__name__) ({__name__!=""})`:                       all,
+		`{__name__=~".+"}`:                                           all,
+		`{__name__=~"[a-z].*"}`:                                      all,
+		`{job=~".+"} and {job="y"}`:                                  all,
+		`{job="y"}`:                                                  "b:scan=1",
+		`{le!=""}`:                                                   "b:scan=1",
+		`{__name__=~".*", job="y"}`:                                  "b:scan=1",
+		`{__name__!~"a.*|.*_.*|"}`:                                   "b:scan=1",
+		`b + count({job="y"})`:                                       "b:query=1 b:scan=1",
+		`{__name__=~"a.*"} + {job="y"}`:                              "a1:query=1 a2:query=1 b:scan=1",
+		`b{__ignore_usage__=""} / a1`:                                "a1:query=1 b:scan=1",
+		`b{__ignore_usage__=""} / b`:                                 "b:query=1",
+		`{__name__=~"b.*", __ignore_usage__=""}`:                     "b:scan=1",
+		`b{__ignore_usage__=""} + {__name__=~"b.*"}`:                 "b:query=1 b:scan=1",
+		`{__name__=~"a.*", __ignore_usage__=""} + {__name__=~"b.*"}`: "a1:scan=1 a2:scan=1 b:query=1",
+	} {
+		require.Equal(t, want, matches(t, counted(t, query)), query)
+	}
+	require.Empty(t, counted(t, `sum by (a) (m{b="1", __ignore_usage__=""})`).uses["m"][0].text(), "a preview uses no label")
+}
+
+func TestAnExportIsUseOnlyByName(t *testing.T) {
+	for selector, want := range map[string]string{
+		`b`:                         "b:export=1",
+		`{__name__=~"b.*"}`:         "b:export=1",
+		`{job="y"}`:                 "b:export-scan=1",
+		`{__name__=~".+", job="y"}`: "b:export-scan=1",
+		`b{__ignore_usage__=""}`:    "b:scan=1",
+	} {
+		table, r := NewTable(1<<20), NewRead(Export, now)
+		r.AddSeries(0, parser.ExtractSelectors(parse(t, selector))...)
+		table.Count(1, r)
+		stored := NewTenant()
+		require.NoError(t, stored.Merge(table.Sections(1)[0], Disjoint), "only the ways that version 0.5.0 knows are stored")
+		require.Equal(t, want, matches(t, stored), selector)
+	}
+}
+
+func TestAScanThatWasStoredAsAQueryIsAScan(t *testing.T) {
+	tenant := counted(t, `{job="y"}`)
+	for _, uses := range tenant.uses {
+		uses[0].Via = Query // as version 0.5.0 has it
+	}
+	require.Equal(t, "b:scan=1", matches(t, tenant))
+}
+
+func TestScansDoNotDisplaceUse(t *testing.T) {
+	queries := []string{`b`, `{__name__=~"a1.*"}`}
+	for i := range maxResolved + 1 {
+		scans := fmt.Sprintf(`{job="%d"} + m%d{__ignore_usage__=""}`, i, i)
+		queries = append(queries, scans, scans)
+	}
+	tenant := counted(t, queries...)
+	for _, budget := range []int64{tenant.Bytes(), 4000} {
+		tenant.Shrink(budget)
+		require.Contains(t, matches(t, tenant), "a1:query=1 b:query=1")
+		require.Zero(t, tenant.Forgotten())
+	}
+}
+
+func TestTheFirstUseAfterAScanIsSavedSoon(t *testing.T) {
+	table := NewTable(1 << 20)
+	ask(table, 1, "m", ignoreLabel, "1")
+	require.Empty(t, table.Grown())
+	ask(table, 1, "m", "job", "1")
+	require.Len(t, table.Grown(), 1)
+}
+
 func TestPatternsThatAreNotResolvedCountAsForgotten(t *testing.T) {
 	var queries []string
 	for i := range maxResolved + 1 {
-		queries = append(queries, fmt.Sprintf(`{job="%d"}`, i))
+		queries = append(queries, fmt.Sprintf(`{__name__=~"m%d.*"}`, i))
 	}
 	tenant := counted(t, queries...)
 	require.Empty(t, matches(t, tenant))
 	require.Equal(t, now.UnixMilli(), tenant.Forgotten())
 
-	tenant = counted(t, queries[0])
+	tenant = counted(t, queries[0]+` + {job="x"}`)
 	slow := Index{Select: func(context.Context, []*labels.Matcher) ([]string, error) { return nil, context.DeadlineExceeded }}
 	require.NoError(t, tenant.Matches(t.Context(), slow, nil))
 	require.Equal(t, now.UnixMilli(), tenant.Forgotten())

@@ -126,7 +126,7 @@ func (t *Tenant) Merge(s Section, overlap Overlap) error {
 	headCodec.Read(&c, &head, version)
 	t.forgotten = max(t.forgotten, head.Forgotten)
 	invalid := func(u Use) bool {
-		return u.Count < 1 || u.Via >= vias || u.Client >= len(head.Clients) || head.Clients[u.Client].Kind >= kinds
+		return u.Count < 1 || u.Via > Export || u.Client >= len(head.Clients) || head.Clients[u.Client].Kind > Rule
 	}
 	for len(c.B) > 0 {
 		var e entry

@@ -76,8 +76,8 @@ func (t *Table) Count(tenant quorate.TenantID, r *Read) {
 		return
 	}
 	t.add(tenant, func(to *Tenant) {
-		known := len(to.uses)
-		if to.Count(r); len(to.uses) > known && t.bytes.Load() < t.budget/2 {
+		known := to.firstUses
+		if to.Count(r); to.firstUses > known && t.bytes.Load() < t.budget/2 {
 			signal(t.grown)
 		}
 	})

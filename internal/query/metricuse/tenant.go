@@ -38,13 +38,17 @@ func (u *Use) Add(other *Use) {
 	u.Needs.Add(&other.Needs)
 }
 
-// rank is higher for a use that should be remembered longer. Repeated uses come first, so that a flood
-// of names or panels that occur once does not displace them.
+// rank is higher for a use that should be remembered longer. Scans come last. Repeated uses come first,
+// so that a flood of names or panels that occur once does not displace them.
 func (u *Use) rank() int64 {
+	rank := u.Last
 	if u.Count > 1 {
-		return u.Last + 1<<62
+		rank += 1 << 61
 	}
-	return u.Last
+	if u.Via.IsUse() {
+		rank += 1 << 62
+	}
+	return rank
 }
 
 // Tenant has the use of one tenant's metrics. It is not safe for concurrent use.
@@ -52,9 +56,11 @@ type Tenant struct {
 	clients []Client
 	numbers map[Client]int
 	uses    map[string][]Use // by the name of a metric, or the key of a pattern
-	// forgotten is the time of the last query that has been evicted, in ms, or 0.
+	// forgotten is the time of the last read by name that has been evicted, in ms, or 0.
 	forgotten int64
 	bytes     int64
+	// firstUses rises when a key gets its first Use that is no scan.
+	firstUses int
 }
 
 // NewTenant returns a Tenant without any use.
@@ -76,7 +82,7 @@ func (t *Tenant) Count(r *Read) {
 	unnamed, named := r.split()
 	client := t.number(r.Client)
 	if len(unnamed) > 0 {
-		key, via := patternOf(unnamed, named, r.via)
+		key, via := patternOf(unnamed, named, r.viaOf(unnamed))
 		t.count(t.use(key, client, via), r, unnamed)
 	}
 	for len(named) > 0 {
@@ -84,7 +90,7 @@ func (t *Tenant) Count(r *Read) {
 		for n < len(named) && named[n].name == named[0].name {
 			n++
 		}
-		t.count(t.use(named[0].name, client, r.via), r, named[:n])
+		t.count(t.use(named[0].name, client, r.viaOf(named[:n])), r, named[:n])
 		named = named[n:]
 	}
 }
@@ -102,6 +108,9 @@ func (t *Tenant) count(u *Use, r *Read, targets []target) {
 
 // addNeeds adds all labels that the request needs of a selector's series.
 func (r *Read) addNeeds(to *Needs, s *selector) {
+	if isIgnored(s.matchers) { // a preview groups by every label
+		return
+	}
 	if len(r.targets) > maxTargets {
 		to.Add(&Needs{All: true})
 		return
@@ -133,6 +142,9 @@ func (t *Tenant) use(key string, client int, via Via) *Use {
 		if list[i].Client == client && list[i].Via == via {
 			return &list[i]
 		}
+	}
+	if via.IsUse() && !slices.ContainsFunc(list, func(u Use) bool { return u.Via.IsUse() }) {
+		t.firstUses++
 	}
 	if len(list) >= maxUses && client != others {
 		return t.replace(key, Use{Client: client, Via: via})
@@ -210,7 +222,7 @@ func (t *Tenant) Shrink(budget int64) {
 	for _, u := range all {
 		switch {
 		case !slices.ContainsFunc(next.uses[u.key], func(kept Use) bool { return kept.Via == u.Via }):
-			next.forget(u.Use)
+			next.forget(u)
 		case next.bytes < budget:
 			next.merge(u.key, next.number(t.clients[u.Client]), *u.Use, Disjoint)
 		default:
@@ -224,8 +236,8 @@ func (t *Tenant) Shrink(budget int64) {
 	*t = *next
 }
 
-func (t *Tenant) forget(u *Use) {
-	if u.Via.IsUse() {
+func (t *Tenant) forget(u rankedUse) {
+	if u.Via.IsUse() && mayBeUse(u.key) {
 		t.forgotten = max(t.forgotten, u.Last)
 	}
 }

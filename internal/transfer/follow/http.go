@@ -28,6 +28,8 @@ const (
 	// repeatEvery is how often the position is repeated while there is nothing new. So both
 	// sides notice a broken connection.
 	repeatEvery = 10 * time.Second
+	// countEvery is how often a stream counts as a read again, so that its metrics stay in use.
+	countEvery = time.Hour
 	// stall is how long a client may accept no data.
 	stall = time.Minute
 )
@@ -43,8 +45,8 @@ type Handler struct {
 	// Recheck returns an error if the sender may no longer read the same series.
 	// A stream ends then.
 	Recheck func(r *http.Request) error
-	// Began is told which series each stream follows. It may be nil.
-	Began  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
+	// Count is told which series a stream follows, at its start and then every hour. It may be nil.
+	Count  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
 	Logger *slog.Logger
 
 	streams atomic.Int64
@@ -67,9 +69,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, err)
 		return
 	}
-	if h.Began != nil {
-		h.Began(r, c.Tenant, filter)
+	count := func() {
+		if h.Count != nil {
+			h.Count(r, c.Tenant, filter)
+		}
 	}
+	count()
 	w.Header().Set("Content-Type", "application/stream+json; charset=utf-8")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold lines back
 	s := &stream{metadata: h.Metadata, tenant: c.Tenant, w: w, control: http.NewResponseController(w), filter: filter}
@@ -82,7 +87,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	repeated := make(chan struct{})
 	go func() {
 		defer close(repeated)
-		cancel(s.repeat(ctx))
+		cancel(s.repeat(ctx, count))
 	}()
 	err = Run(ctx, c, from, s)
 	cancel(nil)
@@ -277,13 +282,18 @@ func (s *stream) writePosition() error {
 	return nil
 }
 
-// repeat repeats the position until the context ends, or the sender's credential does.
-func (s *stream) repeat(ctx context.Context) error {
+// repeat repeats the position until the context ends, or the sender's credential does. It calls
+// count every countEvery.
+func (s *stream) repeat(ctx context.Context, count func()) error {
 	tick := time.NewTicker(repeatEvery)
 	defer tick.Stop()
-	for waiting.On(ctx, tick.C) == nil {
+	for counted := time.Now(); waiting.On(ctx, tick.C) == nil; {
 		if err := s.recheck(); err != nil {
 			return err
+		}
+		if time.Since(counted) >= countEvery {
+			counted = time.Now()
+			count()
 		}
 		s.mu.Lock()
 		err := s.writePosition()
