@@ -16,7 +16,7 @@ import (
 // how much it loads in all, with charts and the editor for PromQL.
 const (
 	firstLoad  = 75_000
-	everything = 225_000
+	everything = 226_000
 )
 
 func ask(t *testing.T, h http.Handler, path string, headers ...string) *http.Response {

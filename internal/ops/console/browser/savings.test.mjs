@@ -78,6 +78,8 @@ test('an admin sorts the metrics of all tenants, and sees who uses one', () => v
   await page.getByRole('button', { name: 'This tenant' }).click();
   await page.getByLabel('Only unused').check();
   await lists('cache_lookups refunds');
+  await page.getByRole('button', { name: '30 days' }).click();
+  await page.getByText(/2 are unused for 30 days/).waitFor();
   await page.getByLabel('Find metrics').fill('FUND');
   await lists('refunds');
 }));

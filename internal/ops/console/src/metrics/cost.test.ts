@@ -8,6 +8,7 @@ test('the totals name unused metrics only if there are some', () => {
   assert.equal(totalsOf({ total: of(1, 10) }), '1 metric takes 10 B.');
   assert.equal(totalsOf({ total: of(3, 40), unused: of(2, 10) }), '3 metrics take 40 B; 2 are unused, with 10 B (25 %).');
   assert.equal(totalsOf({ total: of(3, 0), unused: of(1, 0) }), '3 metrics take 0 B; 1 is unused, with 0 B.');
+  assert.equal(totalsOf({ days: 30, total: of(3, 0), unused: of(1, 0) }), '3 metrics take 0 B; 1 is unused for 30 days, with 0 B.');
 });
 
 test('a change of parameters keeps the others', () => {

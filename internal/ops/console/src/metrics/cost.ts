@@ -5,12 +5,16 @@ import { bytes, many } from '../format';
 export interface Cost { series: number; samples: number; bytes: number }
 
 export interface Use {
-  /** unused means that no query and no stored rule reads the metric. Exports do not count. */
+  /** unused means that nothing reads the metric by name. Scans do not count. */
   unused: boolean;
   queries: number;
   last_query?: string;
   rules: number;
   exports: number;
+  scans: number;
+  /** These are missing in the answers of older nodes. */
+  last_by_name?: string;
+  forwarders?: number;
 }
 
 /** Row is a metric of a tenant. A confined sender gets no use. */
@@ -21,7 +25,7 @@ export interface Coverage { since?: string; incomplete?: string[] }
 
 interface Total extends Cost { metrics: number }
 
-export interface List extends Coverage { total: Total; unused?: Total; matched: number; metrics: Row[] }
+export interface List extends Coverage { days?: number; total: Total; unused?: Total; matched: number; metrics: Row[] }
 
 export interface Label {
   name: string;
@@ -33,7 +37,7 @@ export interface Label {
 }
 
 /** User is a panel, a rule or a client that reads a metric. */
-export interface User { kind: string; text: string; via: string; stored?: boolean; count: number; last?: string; lookback_seconds?: number }
+export interface User { kind: string; text: string; via: string; scan?: boolean; stored?: boolean; count: number; last?: string; lookback_seconds?: number }
 
 export interface Detail extends Coverage, Row { labels: Label[]; users?: User[] }
 
@@ -60,9 +64,10 @@ export function withParameters(changes: Record<string, string | string[]>): stri
 }
 
 /** totalsOf says what all metrics cost, and the unused ones. */
-export function totalsOf({ total, unused }: Pick<List, 'total' | 'unused'>): string {
+export function totalsOf({ days, total, unused }: Pick<List, 'days' | 'total' | 'unused'>): string {
   const all = `${many(total.metrics, 'metric takes', 'metrics take')} ${bytes(total.bytes)}`;
   if (!unused?.metrics) return all + '.';
   const share = total.bytes ? ` (${Math.round(unused.bytes / total.bytes * 100)} %)` : '';
-  return `${all}; ${many(unused.metrics, 'is', 'are')} unused, with ${bytes(unused.bytes)}${share}.`;
+  const period = days ? ` for ${many(days, 'day', 'days')}` : '';
+  return `${all}; ${many(unused.metrics, 'is', 'are')} unused${period}, with ${bytes(unused.bytes)}${share}.`;
 }

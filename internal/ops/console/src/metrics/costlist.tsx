@@ -15,6 +15,9 @@ const useOrders = ['last_query', 'queries'];
 /** rising are the orders of the server that begin with the smallest value. */
 const rising = ['name', ...useOrders];
 
+/** periods are the choices of how long an unused metric has not been read, in days. */
+const periods: [string, string][] = [['', 'Ever'], ['7', '7 days'], ['30', '30 days'], ['90', '90 days']];
+
 /** CostList lists metrics by cost or by use. The server sorts, since it sends only the first of them. */
 export function CostList() {
   const { query } = place.value;
@@ -24,8 +27,9 @@ export function CostList() {
   const sort = [...costOrders, ...withUse ? useOrders : []].find(name => name === query.get('sort')) ?? 'bytes';
   const reverse = query.has('reverse');
   const unused = withUse && query.has('unused');
+  const days = withUse ? query.get('days') ?? '' : '';
   const live = useLive<List>(allTenants ? 'admin/metrics' : 'status/metrics',
-    { sort, reverse: String(reverse), unused: String(unused), search: query.get('find') ?? '', limit: String(most) }, slowly);
+    { sort, reverse: String(reverse), unused: String(unused), days, search: query.get('find') ?? '', limit: String(most) }, slowly);
   const list = useLatest(live);
   const columns = columnsOf(allTenants, withUse, Math.max(1, ...list?.metrics.map(row => row.bytes) ?? []));
   const set = (changes: Record<string, string>) => go(withParameters(changes), true);
@@ -41,6 +45,7 @@ export function CostList() {
         <div class="head filters">
           <Find placeholder="Find by a part of the name" />
           {withUse && <label class="row"><input type="checkbox" checked={unused} onChange={() => set({ unused: unused ? '' : '1' })} />Only unused</label>}
+          {withUse && <Segments label="Period in which a read counts as use" options={periods} value={days} pick={days => set({ days })} />}
           {seesAll && tenant.value && <Segments label="Whose metrics" options={[['', 'All tenants'], ['1', 'This tenant']]} value={allTenants ? '' : '1'} pick={only => set({ only })} />}
         </div>
         {!list ? <Pending of={live} /> : !list.metrics.length ? <p class="quiet more">{list.total.metrics ? 'No metric matches.' : 'Metrics appear here with their first samples.'}</p> : (
@@ -63,6 +68,7 @@ function columnsOf(withTenant: boolean, withUse: boolean, largest: number): Colu
     { head: 'Last query', field: 'last_query', number: true, cell: row => row.use && <LastQuery of={row.use} /> },
     { head: 'Queries', field: 'queries', number: true, cell: row => count(row.use?.queries) },
     { head: 'Rules', number: true, cell: row => count(row.use?.rules) },
+    { head: 'Scans', number: true, cell: row => count(row.use?.scans) },
   ];
   return [
     { head: 'Metric', field: 'name', cell: row => <Name of={row} /> },

@@ -43,7 +43,7 @@ export function MetricDetail({ metric }: { metric: string }) {
 function Facts({ of: { use, ...cost } }: { of: Detail }) {
   const facts = {
     Stored: bytes(cost.bytes), Series: short(cost.series), Samples: short(cost.samples),
-    ...use && { 'Last query': <LastQuery of={use} />, Queries: short(use.queries), Exports: short(use.exports) },
+    ...use && { 'Last query': <LastQuery of={use} />, Queries: short(use.queries), Exports: short(use.exports), Scans: short(use.scans) },
   };
   return <dl class="facts large">{Object.entries(facts).map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}</dl>;
 }
@@ -56,7 +56,7 @@ function lookbackOf({ lookback_seconds: seconds }: User): string {
 const userColumns: Column<User>[] = [
   {
     head: 'Read by',
-    cell: u => <><bdi class="words">{u.text}</bdi> {u.via !== 'query' && <span class="tag">{u.via}</span>} {u.kind === 'rule' && !u.stored && <span class="tag">removed or changed</span>}</>,
+    cell: u => <><bdi class="words">{u.text}</bdi> {u.via !== 'query' && <span class="tag">{u.scan && u.via !== 'scan' ? `${u.via} (scan)` : u.via}</span>} {u.kind === 'rule' && !u.stored && <span class="tag">removed or changed</span>}</>,
   },
   { head: 'Reads', number: true, cell: u => short(u.count) },
   { head: 'Last', number: true, cell: u => (u.last ? ago(Date.parse(u.last)) : 'never') },

@@ -45,5 +45,7 @@ export function Since({ of: { since } }: { of: Coverage }) {
 
 export function LastQuery({ of: use }: { of: Use }) {
   if (use.unused) return <span class="tag unused">unused</span>;
-  return use.last_query ? <>{ago(Date.parse(use.last_query))}</> : <span class="quiet">never</span>;
+  if (use.last_by_name && use.last_by_name !== use.last_query) return <>exported {ago(Date.parse(use.last_by_name))}</>;
+  if (use.last_query) return <>{ago(Date.parse(use.last_query))}</>;
+  return use.forwarders ? <>forwarded</> : <span class="quiet">never</span>;
 }
