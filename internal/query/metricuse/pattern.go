@@ -110,7 +110,7 @@ func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use
 	var patterns []rankedKey
 	for key, uses := range t.uses {
 		if !isPattern(key) {
-			visit(uses, []string{key})
+			visit(withEarlierExportsAsScans(uses), []string{key})
 			continue
 		}
 		p, mayUse := rankedKey{key: key}, mayBeUse(key)
@@ -130,7 +130,7 @@ func (t *Tenant) Matches(ctx context.Context, index Index, visit func(uses []Use
 			continue
 		}
 		left -= len(p.Selectors)
-		if err := p.resolve(ctx, index, t.uses[ranked.key], visit); err != nil {
+		if err := p.resolve(ctx, index, withEarlierExportsAsScans(t.uses[ranked.key]), visit); err != nil {
 			t.forgotten = max(t.forgotten, ranked.last)
 		}
 		if ctx.Err() != nil {

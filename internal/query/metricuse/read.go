@@ -21,8 +21,8 @@ const (
 	List              // a list of series, label values or exemplars, as for a dashboard's variable
 	Scan              // a query or list that is about no particular metric, or any read with __ignore_usage__
 	Export            // export, remote read, federation, a stream or a forwarder
-	// ExportScan is an Export that is about no particular metric. It is stored as an Export of a
-	// pattern, and only Tenant.Matches tells the two apart.
+	// ExportScan is an Export that is no use. It is stored as an Export, and only Tenant.Matches tells
+	// the two apart.
 	ExportScan
 )
 

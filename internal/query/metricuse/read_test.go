@@ -206,6 +206,18 @@ func TestAScanThatWasStoredAsAQueryIsAScan(t *testing.T) {
 	require.Equal(t, "b:scan=1", matches(t, tenant))
 }
 
+func TestAnExportThatAnEarlierVersionCountedIsNoUseUntilTheNext(t *testing.T) {
+	tenant, r := NewTenant(), NewRead(Export, now)
+	r.AddSeries(0, parser.ExtractSelectors(parse(t, `b + {__name__=~"a1.*"}`))...)
+	tenant.Count(r)
+	for _, uses := range tenant.uses {
+		uses[0].PerSeries = false // as version 0.5.0 has it
+	}
+	require.Equal(t, "a1:export-scan=1 b:export-scan=1", matches(t, tenant))
+	tenant.Count(r)
+	require.Equal(t, "a1:export=2 b:export=2", matches(t, tenant))
+}
+
 func TestScansDoNotDisplaceUse(t *testing.T) {
 	queries := []string{`b`, `{__name__=~"a1.*"}`}
 	for i := range maxResolved + 1 {

@@ -37,3 +37,21 @@ func picksNames(m *labels.Matcher) bool {
 func isAboutName(m *labels.Matcher) bool { return m.Name == nameLabel }
 
 func isPositive(t labels.MatchType) bool { return t == labels.MatchEqual || t == labels.MatchRegexp }
+
+// isEarlierExport reports whether only version 0.5.0 has counted these exports. It reported them as no
+// use, and an upgrade does not change that report. Later versions note that an export has single series.
+func isEarlierExport(u Use) bool { return u.Via == Export && !u.PerSeries }
+
+// withEarlierExportsAsScans returns uses as a report shows them. It does not change its argument.
+func withEarlierExportsAsScans(uses []Use) []Use {
+	if !slices.ContainsFunc(uses, isEarlierExport) {
+		return uses
+	}
+	uses = slices.Clone(uses)
+	for i, u := range uses {
+		if isEarlierExport(u) {
+			uses[i].Via = ExportScan
+		}
+	}
+	return uses
+}

@@ -99,6 +99,7 @@ func (t *Tenant) count(u *Use, r *Read, targets []target) {
 	t.bytes -= u.bytes()
 	u.Count++
 	u.Last = max(u.Last, r.now)
+	u.PerSeries = u.PerSeries || u.Via == Export // see isEarlierExport
 	for _, target := range targets {
 		u.Lookback = max(u.Lookback, r.now-max(target.selector.from, 0))
 		r.addNeeds(&u.Needs, target.selector)
@@ -226,7 +227,7 @@ func (t *Tenant) Shrink(budget int64) {
 		case next.bytes < budget:
 			next.merge(u.key, next.number(t.clients[u.Client]), *u.Use, Disjoint)
 		default:
-			u.Needs = Needs{All: true}
+			u.Needs = Needs{All: true, PerSeries: u.PerSeries}
 			next.merge(u.key, others, *u.Use, Disjoint)
 		}
 	}
