@@ -121,6 +121,26 @@ func TestProtocol17OldBucketsAreSealedWhenQuiet(t *testing.T) {
 	})
 }
 
+// A gateway that repeats its last readings makes progress for ever.
+func TestProtocol15AnOverlayThatNeverFallsQuietIsSealed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ts := sealedDay(t, nil)
+		defer p.close(t)
+		overlay, err := p.client.EnsureOverlay(t.Context(), p.setsAt(t, ts)[0].ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hours := 0
+		for ; hours < 100 && p.setsAt(t, ts)[0].ID != overlay.ID; hours++ {
+			p.progress.Store(&map[quorate.ReplicaSetID]uint64{overlay.ID: uint64(hours + 1)})
+			pass(time.Hour)
+		}
+		if hours < 48 || hours > 49 {
+			t.Errorf("the overlay is open for %d hours, want two days", hours)
+		}
+	})
+}
+
 // A sender that is catching up finds its bucket open, for a second late window.
 func TestABucketIsNotSealedUnderASenderThatCatchesUp(t *testing.T) {
 	for name, c := range map[string]struct {

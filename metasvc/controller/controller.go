@@ -329,6 +329,7 @@ func (c *Controller) nodesView(s *clusterstate.State, now time.Time, held tenure
 		term: held.term, leadingSince: held.since, seen: held.seen, begun: held.begun, search: held.search, quiet: c.quiet.since(), maxOldSets: c.cfg.MaxOldSets,
 		steady: held.clock.runs(now, c.cfg.DropAfterLeading), mapVersion: c.cfg.MapVersion, nodesDeclare: c.cfg.NodesDeclare,
 		replaceAfter: c.cfg.ReplaceAfter, history: held.history, leased: held.floor.at(now), reaches: c.cfg.Reaches, impaired: c.cfg.Impaired,
+		opened: held.opened,
 	}.index()
 }
 

@@ -16,7 +16,10 @@ const (
 	// maxQuiet is the longest time that a set must be quiet before it is sealed
 	// (PROTOCOL 15).
 	maxQuiet = 24 * time.Hour
-	// minQuiet is the shortest such time. It covers several passes.
+	// maxOpen is how long a set for old samples may stay open without becoming quiet. Its log cannot
+	// tell repeated samples from new ones, but once it is sealed, repeats open no overlay.
+	maxOpen = 2 * maxQuiet
+	// minQuiet is the shortest time that a set must be quiet. It covers several passes.
 	minQuiet = time.Minute
 	// backfillQuiet is the longest such time for the first set of a past day. A backfill
 	// opens hundreds of them. If it comes back to one, that costs one more seal.
@@ -88,6 +91,9 @@ func (v view) ripe(b *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) b
 		// Do not interrupt a sender that is catching up with the bucket.
 		late := known && v.now.Sub(since) < minQuiet
 		return !late || b.Range.End <= now-2*p.LateWindow.Milliseconds()
+	}
+	if opened, seen := v.opened[set.ID]; seen && known && v.now.Sub(opened) >= maxOpen {
+		return true
 	}
 	window := quietWindow(p.LateWindow, set.Generation)
 	if set.Base == 0 {

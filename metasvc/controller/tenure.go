@@ -20,8 +20,10 @@ type tenure struct {
 	// first saw each change of members.
 	seen  map[quorate.NodeID]time.Time
 	begun map[clusterstate.IntentID]time.Time
-	clock steadyClock
-	floor leaseFloor
+	// opened is when it first saw each set for old samples.
+	opened map[quorate.ReplicaSetID]time.Time
+	clock  steadyClock
+	floor  leaseFloor
 	// search is for the samples of deleted tenants.
 	search search
 	// history is what the reconciler remembers about the nodes.
@@ -51,5 +53,17 @@ func (t *tenure) observe(s *clusterstate.State, now time.Time) (changing []*clus
 		}
 	}
 	t.begun = begun
+	t.observeOldSets(s, now)
 	return changing
+}
+
+func (t *tenure) observeOldSets(s *clusterstate.State, now time.Time) {
+	opened := make(map[quorate.ReplicaSetID]time.Time)
+	s.EachOldSet(func(_ *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) {
+		opened[set.ID] = now
+		if before, known := t.opened[set.ID]; known {
+			opened[set.ID] = before
+		}
+	})
+	t.opened = opened
 }

@@ -44,6 +44,8 @@ type view struct {
 	leased uint64
 	// begun is when this leader first saw each current change of members.
 	begun map[clusterstate.IntentID]time.Time
+	// opened is when this leader first saw each set for old samples.
+	opened map[quorate.ReplicaSetID]time.Time
 	// quiet is since when sets that report their progress have made none.
 	quiet map[quorate.ReplicaSetID]time.Time
 	// search is for the samples of deleted tenants.
