@@ -32,13 +32,13 @@ func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 		Meta: meta, Replicas: n.open, Self: n.member.identity.Node, Peers: n.member.port, Links: n.member.links, Fitness: n.member.fitness.Level,
 		Now: now, Registerer: registry,
 	})
-	d.Writer = writer.New(writer.Config{
-		Router: d.router, Meta: meta, Replicas: n.open, Workers: pool, Now: now, Logger: n.logger, Registerer: registry,
-		RouteCacheBytes: plan.Routes,
-	})
 	d.Reader = reader.New(reader.Config{
 		Router: d.router, Meta: meta, Replicas: n.open, Engine: engine, Now: now, Registerer: registry,
 		MaxRemoteBytes: plan.RemoteReads, ListBytes: plan.List,
+	})
+	d.Writer = writer.New(writer.Config{
+		Router: d.router, Meta: meta, Replicas: n.open, Files: d.Reader, Workers: pool, Now: now, Logger: n.logger, Registerer: registry,
+		RouteCacheBytes: plan.Routes,
 	})
 	d.server = remoteread.NewServer(remoteread.Config{
 		Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry,

@@ -105,7 +105,7 @@ func (n *testNode) clock() time.Time { return n.now() }
 func (n *testNode) setWriteTimeout(timeout time.Duration) {
 	n.writes = prometheus.NewPedanticRegistry()
 	n.Writer = writer.New(writer.Config{
-		Router: n.router, Meta: &n.live, Replicas: n.replicas, Now: n.clock, WriteTimeout: timeout, WarmupInterval: time.Millisecond,
+		Router: n.router, Meta: &n.live, Replicas: n.replicas, Files: n.Reader, Now: n.clock, WriteTimeout: timeout, WarmupInterval: time.Millisecond,
 		Workers: n.engine.Workers, Logger: n.engine.Logger, Registerer: n.writes,
 	})
 	n.t.Cleanup(n.Writer.Close)

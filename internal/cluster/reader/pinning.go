@@ -272,8 +272,8 @@ func (w *want) err() error {
 
 // view takes a view of one set in the same way as a default read: from the leader if
 // the set is open, from any node that has the file if it is sealed.
-func (r *Reader) view(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet, tenant quorate.TenantID) (*pinned, error) {
-	p := &pinning{reader: r, life: ctx, of: reading{tenant: tenant}, m: m, result: &pinned{shards: make([]pinnedShard, 1)}}
+func (r *Reader) view(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet, of reading) (*pinned, error) {
+	p := &pinning{reader: r, life: ctx, of: of, m: m, result: &pinned{shards: make([]pinnedShard, 1)}}
 	p.result.remoteBytes.Reset(r.remoteBytes.Load())
 	p.want(set, &p.result.shards[0].base, false)
 	p.takeAll(ctx)
@@ -285,7 +285,7 @@ func (r *Reader) view(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaS
 
 // HasSeries reports whether a set of the map has a series of the tenant that matches, hidden or not.
 func (r *Reader) HasSeries(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet, tenant quorate.TenantID, matchers []*labels.Matcher) (bool, error) {
-	view, err := r.view(ctx, m, set, tenant)
+	view, err := r.view(ctx, m, set, reading{tenant: tenant})
 	if err != nil {
 		return false, err
 	}

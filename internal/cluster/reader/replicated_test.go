@@ -385,7 +385,7 @@ func TestASealedSetIsReadFromAnyMember(t *testing.T) {
 		both.Members = []metasvc.Member{other, there}
 		for _, down := range []bool{false, true} {
 			r.network.setDown(other.Node, down)
-			p, err := r.view(t.Context(), m, &both, r.tenant)
+			p, err := r.view(t.Context(), m, &both, reading{tenant: r.tenant})
 			if err != nil {
 				t.Fatalf("with the first member down %t: %v", down, err)
 			}
@@ -403,7 +403,7 @@ func TestASealedSetIsReadFromAnyMember(t *testing.T) {
 		}
 		r.network.setDown(other.Node, false)
 		both.Members = both.Members[:1]
-		if _, err := r.view(t.Context(), m, &both, r.tenant); !retry.IsRetriable(err) || !strings.Contains(err.Error(), "no open replica") {
+		if _, err := r.view(t.Context(), m, &both, reading{tenant: r.tenant}); !retry.IsRetriable(err) || !strings.Contains(err.Error(), "no open replica") {
 			t.Errorf("without the member that has it: %v, want a retriable error", err)
 		}
 	}

@@ -299,6 +299,10 @@ func (q *request) tallyAccepted(p *part) {
 	tally.Add(ledger.LateConflict, repeats.Conflicts, func() string {
 		section, at := p.batch.RowOf(repeats.Conflict)
 		r := p.rows[section-wire.SectionFloats][at]
-		return fmt.Sprintf("series %s has another value or start time at %s, which stays", q.describe(r.series), quorate.FormatTime(q.timestamp(r)))
+		return describeConflict(q.describe(r.series), q.timestamp(r))
 	})
+}
+
+func describeConflict(series string, t int64) string {
+	return fmt.Sprintf("series %s has another value or start time at %s, which stays", series, quorate.FormatTime(t))
 }

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/retry"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/query/lookup"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -51,6 +53,8 @@ type parkedRows struct {
 	// further room in the budget.
 	planned bool
 	err     error // why there is nothing that takes them; errMoreToOpen where others come first
+	// copies counts the rows if the sealed set has them all. Nothing is opened then.
+	copies *lookup.Repeats
 }
 
 // add adds a row. A backfill parks whole requests, so the list doubles: append would copy each row five times.
@@ -104,15 +108,39 @@ func (q *request) openForParked(ctx context.Context, group *sync.WaitGroup) {
 	for _, p := range q.parked {
 		switch {
 		case !p.opens:
-		case q.full != nil && !p.planned:
+		case q.lacksRoomFor(p) && !q.mayBeCopies(p):
 			p.err = q.full
 		case opening == maxOpening:
 			p.err = errMoreToOpen
 		default:
 			opening++
-			group.Go(func() { p.err = q.writer.open(ctx, p) })
+			q.startOpening(ctx, group, p)
 		}
 	}
+}
+
+// lacksRoomFor reports whether parked rows need a new set, and the budget is known to have none.
+func (q *request) lacksRoomFor(p *parkedRows) bool { return q.full != nil && !p.planned }
+
+// startOpening opens a bucket or overlay in a goroutine of the group, unless the rows are all copies.
+func (q *request) startOpening(ctx context.Context, group *sync.WaitGroup, p *parkedRows) {
+	var rows lookup.Rows
+	var deadline time.Time
+	if q.mayBeCopies(p) {
+		rows, deadline = q.rowsToLookUp(p), q.lookupDeadline()
+	}
+	group.Go(func() {
+		if rows != nil {
+			p.copies = q.writer.findCopies(ctx, deadline, p.set.ID, q.id, rows)
+		}
+		switch {
+		case p.copies != nil:
+		case q.lacksRoomFor(p):
+			p.err = q.full
+		default:
+			p.err = q.writer.open(ctx, p)
+		}
+	})
 }
 
 func (w *Writer) open(ctx context.Context, p *parkedRows) (err error) {
@@ -137,6 +165,8 @@ func (q *request) collectParked() {
 		case errors.Is(p.err, errMoreToOpen):
 		case !p.opens:
 			q.refuseParked(p, ledger.NoBucket, errExemplars)
+		case p.copies != nil:
+			q.accountCopies(p.copies)
 		case p.err == nil:
 			q.pending.add(atOnce, errJustOpened, p.rows...)
 		case retry.IsRetriable(p.err):

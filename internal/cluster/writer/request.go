@@ -3,6 +3,7 @@ package writer
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/routecache"
@@ -40,6 +41,8 @@ type request struct {
 	resent bool
 	// confined means that the sender's token has selectors, so errors must say nothing of other series.
 	confined bool
+	// lookupsEnd is the deadline of lookups in sealed sets. It is zero before the first one.
+	lookupsEnd time.Time
 
 	turn   turn // under way
 	rounds int  // that it has begun
@@ -127,6 +130,7 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 	q.cache, q.rounds = w.caches.Of(tenant), 0
 	q.now = w.now().UnixMilli()
 	q.upToDate, q.wrongRefs, q.resent = q.isUpToDate(), false, false
+	q.lookupsEnd = time.Time{}
 	n := len(in.Series)
 	if cap(q.routes) < n {
 		q.routes = make([]routecache.Route, n)

@@ -37,6 +37,8 @@ type Config struct {
 	Router   *router.Router
 	Meta     Meta
 	Replicas *replicas.Registry
+	// Files finds the rows that a sealed set has already. If it is nil, they open an overlay too.
+	Files SealedFiles
 	// Now is the clock for the check of future timestamps; nil means time.Now.
 	Now func() time.Time
 	// WriteTimeout bounds one write with all its retries. Zero means 25 s, which is a
@@ -59,6 +61,7 @@ type Writer struct {
 	router       *router.Router
 	meta         Meta
 	replicas     *replicas.Registry
+	files        SealedFiles
 	now          func() time.Time
 	writeTimeout time.Duration
 	workers      *workers.Pool
@@ -82,7 +85,7 @@ type Writer struct {
 // New returns a Writer. The caller closes it.
 func New(c Config) *Writer {
 	w := &Writer{
-		router: c.Router, meta: c.Meta, replicas: c.Replicas, now: c.Now,
+		router: c.Router, meta: c.Meta, replicas: c.Replicas, files: c.Files, now: c.Now,
 		writeTimeout: cmp.Or(c.WriteTimeout, 25*time.Second),
 		workers:      cmp.Or(c.Workers, workers.New(1)),
 		logger:       cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),

@@ -28,10 +28,12 @@ func (s Series) Add(canonical []byte, position int) {
 }
 
 // Positions returns where the request has a series.
-func (s Series) Positions(series labels.Labels) []int {
+func (s Series) Positions(series labels.Labels) []int { return s[string(canonicalOf(series))] }
+
+func canonicalOf(series labels.Labels) []byte {
 	canonical := make([]byte, 0, 512)
 	series.Range(func(l labels.Label) { canonical = wire.AppendLabel(canonical, l.Name, l.Value) })
-	return s[string(canonical)]
+	return canonical
 }
 
 // Matchers selects all the series, and few others: by the labels that all of them have.
