@@ -308,6 +308,15 @@ groups:
       description: "The configuration, tenants file or tokens file of {{ $labels.instance }} has an error (value {{ $value }}). The last valid one still applies."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateconfigurationinvalid
 
+  - alert: QuorateRetentionUnconfirmed
+    expr: max by (cluster) (quorate_retention_unconfirmed_tenants) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A retention from a file hides samples, which will be purged.
+      description: "Tenants with such samples: {{ $value }}. Restore the file within a week of its change, or confirm the change."
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateretentionunconfirmed
+
   - alert: QuorateRulesFailing
     expr: sum by (cluster) (quorate_rule_groups_failing) + max by (cluster) (quorate_rule_groups_unassigned) > 0
     for: 15m

@@ -779,6 +779,23 @@ tests:
   - {series: 'quorate_restore_on_hold{instance="a"}', values: '0x48'}
   promql_expr_test:
   - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[4h]))', eval_time: 4h, exp_samples: []}
+# One node has restarted, and has not counted yet. An operator confirms the change after 20 minutes.
+- name: QuorateRetentionUnconfirmed
+  interval: 1m
+  input_series:
+  - {series: 'quorate_retention_unconfirmed_tenants{instance="a"}', values: '2x20 0x5'}
+  - {series: 'quorate_retention_unconfirmed_tenants{instance="b"}', values: '2x10 0 2x8 0x5'}
+  alert_rule_test:
+  - alertname: QuorateRetentionUnconfirmed
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: A retention from a file hides samples, which will be purged.
+        description: "Tenants with such samples: 2. Restore the file within a week of its change, or confirm the change."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quorateretentionunconfirmed
+  - {alertname: QuorateRetentionUnconfirmed, eval_time: 22m, exp_alerts: []}
+
 # One node has rejected a renewal. On another, the key arrives a minute after its certificate.
 - name: QuorateCertificateUnusable
   interval: 1m

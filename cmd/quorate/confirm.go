@@ -2,19 +2,15 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
 
 	"golang.org/x/term"
-
-	"github.com/quorate/quorate/internal/config"
 )
 
 // confirmation makes a destructive command ask first.
@@ -57,42 +53,6 @@ func personAt(in *os.File, out io.Writer) io.Reader {
 		return nil
 	}
 	return in
-}
-
-// confirmRetention asks for confirmation if another retention of a policy or tenant is doubtful or
-// would delete samples. An empty one, and 0s, stand for none. It returns the retention to send. The
-// server rejects a doubtful one that nobody has confirmed, as in a script without --yes.
-func (c *confirmation) confirmRetention(ctx context.Context, p process, from *adminFlags, kind, name, retention string) (string, error) {
-	after, _ := config.ParseDuration(retention) // the server reports an invalid one
-	if after <= 0 || !c.Yes && p.answers == nil {
-		return retention, nil
-	}
-	confirmed, doubt := retention, config.DoubtRetention(retention)
-	if doubt != nil {
-		confirmed = config.ConfirmedRetention(after)
-		if _, err := fmt.Fprintf(p.stderr, "warning: the retention %v\n", doubt); err != nil {
-			return "", err
-		}
-	}
-	if c.Yes {
-		return confirmed, nil
-	}
-	var now struct{ Retention, Shortening string }
-	if _, err := from.read(ctx, p, "describe/"+kind, url.Values{kind: {name}, "retention": {retention}}, &now); err != nil {
-		return "", err
-	}
-	question := fmt.Sprintf("Limit the age of the samples of %s %s to %s?", kind, name, retention)
-	switch before, _ := config.ParseDuration(now.Retention); { // 0 for a tenant without its own
-	case after < before:
-		question = fmt.Sprintf("Lower the retention of %s %s from %s to %s?", kind, name, now.Retention, retention)
-	case before != 0 && doubt == nil:
-		return confirmed, nil
-	}
-	effect := cmp.Or(now.Shortening, "older samples are deleted") // an older server does not count them
-	if _, err := fmt.Fprintf(p.stderr, "warning: %s\n", effect); err != nil {
-		return "", err
-	}
-	return confirmed, c.confirm(ctx, p, question)
 }
 
 // distinctWriter drops repeated writes, since a change repeats warnings of its preview.

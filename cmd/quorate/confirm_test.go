@@ -25,7 +25,7 @@ func atTerminal(t *testing.T, typed string, args ...string) (question string, ch
 				return
 			}
 		}
-		fmt.Fprintf(w, `{"status":"success","data":{"retention":"90d","shortening":"%s deletes 3 days"}}`, r.FormValue("retention"))
+		fmt.Fprintf(w, `{"status":"success","data":{"retention":"90d","shortening":"%s deletes 3 days","effects":[{"tenant":"a"}]}}`, r.FormValue("retention"))
 	}))
 	defer server.Close()
 	var line commandLine
@@ -65,7 +65,7 @@ func TestACommandThatDestroysAsksAPerson(t *testing.T) {
 		}
 	}
 	for _, harmless := range []string{"policies alter default --retention=120d", "policies alter default --shards=3", "tenants retention team-a 120d", "tenants retention team-a 0s", "nodes drain b"} {
-		if question, changes, err := atTerminal(t, "", strings.Fields(harmless)...); question != "" || err != nil || len(changes) != 1 {
+		if question, changes, err := atTerminal(t, "", strings.Fields(harmless)...); strings.Contains(question, "?") || err != nil || len(changes) != 1 {
 			t.Errorf("%s: asked %q, did %q, %v", harmless, question, changes, err)
 		}
 	}
@@ -100,4 +100,10 @@ func TestOnlyAYesConfirmsADoubtfulRetention(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, asked, sends, command)
 	}
+}
+
+func TestThePreviewOfATenantsRetentionIsATable(t *testing.T) {
+	printed, _, err := atTerminal(t, "", "tenants", "retention", "a", "7d", "--yes")
+	require.NoError(t, err)
+	require.Contains(t, printed, "tenant     a\nhides now  nothing\n")
 }

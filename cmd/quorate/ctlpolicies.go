@@ -39,14 +39,18 @@ func (c *ctlPoliciesCreate) run(ctx context.Context, p process) error {
 
 type ctlPoliciesAlter struct {
 	adminFlags
-	confirmation
+	retentionPreview
 	policyValues
 	Policy string `arg:"" placeholder:"NAME" help:"The policy's name."`
 }
 
 func (c *ctlPoliciesAlter) run(ctx context.Context, p process) (err error) {
 	p.stderr = &distinctWriter{Writer: p.stderr}
-	if c.Retention, err = c.confirmRetention(ctx, p, &c.adminFlags, "policy", c.Policy, c.Retention); err != nil {
+	policy := retentionOwner{&c.adminFlags, "policy", c.Policy}
+	if c.DryRun {
+		return policy.dryRun(ctx, p, c.Retention)
+	}
+	if c.Retention, err = c.confirmRetention(ctx, p, policy, c.Retention); err != nil {
 		return err
 	}
 	return c.change(ctx, p, "policies/alter", c.parameters(c.Policy))

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/base/sizetext"
@@ -53,6 +54,9 @@ func (c *ctlRetentionShow) run(ctx context.Context, p process) error {
 			fieldLine("buckets", fmt.Sprintf("%d in their grace, %d due, %d purged", s.BucketsInGrace, s.BucketsDue, s.BucketsPurged))
 	}
 	lines += costLine("hidden, stored", s.Hidden) + fieldLine("next purge", s.NextPurge) + fieldLine("purged until", s.PurgedUntil)
+	if u := s.Unconfirmed; u != nil && u.Report != nil {
+		lines += costLine("hidden by a file", &u.Report.Hides) + metricLines(u.Report) + fieldLine("purged after", u.Purge().Format(time.RFC3339))
+	}
 	if s.BucketsDue > 0 {
 		lines += fieldLine("note", purgeDelays)
 	}
@@ -100,7 +104,11 @@ func costLine(name string, c *cardinality.Cost) string {
 	case c.Series == 0:
 		return fieldLine(name, "nothing")
 	}
-	return fieldLine(name, fmt.Sprintf("%d series, %s, about %s per replica", c.Series, counttext.Of(c.Samples, "sample", "samples"), sizetext.Round(c.Bytes)))
+	return fieldLine(name, costText(*c)+" per replica")
+}
+
+func costText(c cardinality.Cost) string {
+	return fmt.Sprintf("%d series, %s, about %s", c.Series, counttext.Of(c.Samples, "sample", "samples"), sizetext.Round(c.Bytes))
 }
 
 const retentionPreviewPath = "retention/preview"
@@ -108,10 +116,8 @@ const retentionPreviewPath = "retention/preview"
 // retentionChange has the flags of all commands that change retention filters.
 type retentionChange struct {
 	adminFlags
-	confirmation
-	Tenant    string `name:"tenant" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
-	DryRun    bool   `name:"dry-run" xor:"preview" help:"Only show what the change would hide."`
-	NoPreview bool   `name:"no-preview" xor:"preview" help:"Do not count what the change hides, as when a day cannot be read."`
+	retentionPreview
+	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
 }
 
 // apply previews a change, asks for confirmation, and makes it.
@@ -158,7 +164,7 @@ func (c *retentionChange) apply(ctx context.Context, p process, edit url.Values)
 func (c *retentionChange) printPreview(p process, change admin.RetentionChange) error {
 	lines := fieldLine("tenant", change.Tenant) + rulesLines("before", change.Before) + rulesLines("after", change.After) + costLine("hides now", change.Hides)
 	if change.Hides != nil && change.Hides.Series > 0 {
-		lines += fieldLine("purged after", change.GraceEnds)
+		lines += metricLines(change.Effect) + fieldLine("purged after", change.GraceEnds)
 	}
 	if change.Restores != nil && change.Restores.Series > 0 {
 		lines += costLine("shows again", change.Restores)

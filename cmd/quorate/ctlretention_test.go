@@ -39,3 +39,24 @@ func TestCtlRetentionSaysWhyPurgesWait(t *testing.T) {
 		require.Contains(t, printed, "has led for an hour")
 	}
 }
+
+func TestEveryPreviewNamesTheHiddenMetrics(t *testing.T) {
+	const (
+		report = `{"tenant":"a","hides":{"series":2},"metrics":[{"metric":"invoices","series":1,"samples":9,"bytes":2048}],"metric_count":2}`
+		answer = `{"status":"success","data":{"hides":{"series":2},"effect":` + report + `,"effects":[` + report + `]}}`
+	)
+	for command, want := range map[string]string{
+		"retention undo":                  "GET /api/v1/admin/retention/preview?undo=true",
+		"tenants retention a 7d":          "GET /api/v1/admin/describe/tenant?retention=7d&tenant=a",
+		"policies alter p --retention=7d": "GET /api/v1/admin/describe/policy?policy=p&retention=7d",
+	} {
+		asked, printed, err := ctl(t, answer, strings.Fields(command+" --dry-run")...)
+		require.NoError(t, err)
+		require.Equal(t, want, asked)
+		require.Contains(t, printed, "invoices: 1 series, 9 samples, about 2.0 KiB\n")
+		require.Contains(t, printed, "and 1 more metric\n")
+	}
+	asked, _, err := ctl(t, answer, "policies", "alter", "p", "--shards=3", "--dry-run")
+	require.ErrorContains(t, err, "give one")
+	require.Empty(t, asked)
+}

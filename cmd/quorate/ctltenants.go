@@ -131,13 +131,17 @@ func (c *ctlTenantsLimits) run(ctx context.Context, p process) error {
 
 type ctlTenantsRetention struct {
 	tenantArgument
-	confirmation
+	retentionPreview
 	Retention string `arg:"" placeholder:"DURATION" help:"Maximum age of its samples; 0s for that of its policy."`
 }
 
 func (c *ctlTenantsRetention) run(ctx context.Context, p process) (err error) {
 	p.stderr = &distinctWriter{Writer: p.stderr}
-	if c.Retention, err = c.confirmRetention(ctx, p, &c.adminFlags, "tenant", c.Tenant, c.Retention); err != nil {
+	tenant := retentionOwner{&c.adminFlags, "tenant", c.Tenant}
+	if c.DryRun {
+		return tenant.dryRun(ctx, p, c.Retention)
+	}
+	if c.Retention, err = c.confirmRetention(ctx, p, tenant, c.Retention); err != nil {
 		return err
 	}
 	return c.change(ctx, p, "tenants/retention", url.Values{"tenant": {c.Tenant}, "retention": {c.Retention}})

@@ -79,6 +79,7 @@ quorate ctl tenants limits acme
 quorate ctl tenants limits acme ingestion_rate=100000 max_global_series_per_user=2000000
 quorate ctl tenants limits --all max_total_query_length=90d
 quorate ctl tenants retention acme 14d
+quorate ctl tenants retention acme 14d --dry-run
 quorate ctl tenants move acme year
 quorate ctl tenants rename acme globex
 quorate ctl tenants unalias acme

@@ -229,7 +229,10 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 	n.background.Go(func() { n.archive.backups.Run(background) })
 	n.use = n.openUse(newNode)
 	n.operation = n.newAdmin(background)
-	return nil
+	var metrics instruments.Set
+	metrics.GaugeFunc("quorate_retention_unconfirmed_tenants",
+		"Tenants of which an unconfirmed change by a file hides stored samples, which are purged after the grace.", n.operation.UnconfirmedRetentions)
+	return instruments.Register(n.options.Registry, metrics...)
 }
 
 // openReplicas makes the manager of the replicas, which does not run yet.
@@ -263,7 +266,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(), certificates: n.certificates(),
 	}
 	return admin.New(admin.Config{
-		Reader: n.data.Reader, MultiTenant: n.settings.MultiTenancy.Enabled,
+		Reader: n.data.Reader, Retentions: n.retentionReports(), MultiTenant: n.settings.MultiTenancy.Enabled,
 		Node: n.member.identity.Node, Client: n.meta.Client, Metadata: n.meta, Replicas: n.replicas, Peers: n.member.port,
 		Costs: n.costs, Limits: n.limits.of, ReplaceAfter: n.settings.Cluster.ReplaceAfter, Vitals: n.vitals, Position: n.forwarders.Position,
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,

@@ -9,10 +9,12 @@ import (
 	"github.com/quorate/quorate/internal/cluster/usesync"
 	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/internal/transfer/forward"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // metricUse counts, keeps and reports the use of metrics.
@@ -40,6 +42,16 @@ func (n *Node) openUse(newNode bool) *metricUse {
 		},
 	})
 	return u
+}
+
+// retentionReports returns what reports the effect of retentions.
+func (n *Node) retentionReports() retentionreport.Reporter {
+	return retentionreport.Reporter{
+		Storage: n.data.Reader, Map: n.meta.Client.Map, Users: n.use.reports.Users,
+		Windows: func(g *metasvc.RuleGroup) []metricuse.Window {
+			return ruler.WindowsOf(g, n.options.Now(), n.live.Current().Query.Lookback)
+		},
+	}
 }
 
 // countStream counts a stream of writes as an export.

@@ -15,16 +15,23 @@ import (
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
+
+// Visibility returns the series that are shown in a bucket of a policy, given the bucket's end. Times are in ms.
+type Visibility func(policy *metasvc.Policy, end, now int64) wire.Kept
+
+// VisibilityOf returns what a tenant's retention shows. A bucket that has expired in part counts as shown.
+func VisibilityOf(t *metasvc.Tenant) Visibility {
+	return func(policy *metasvc.Policy, end, now int64) wire.Kept { return policy.RuleOf(t).Visible(end, now) }
+}
 
 // CostQuestion selects stored series. The zero value selects all, including expired ones.
 type CostQuestion struct {
 	Series selection.Condition
-	// ShownBy and HiddenBy, unless nil, are records of the tenant whose retention must show, or hide,
-	// a series in a bucket. A bucket that has expired in part counts as shown.
-	ShownBy, HiddenBy *metasvc.Tenant
+	// ShownBy and HiddenBy, unless nil, must show, or hide, a series in a bucket.
+	ShownBy, HiddenBy Visibility
 	// UntilFound ends the count soon after the first series, beginning with the newest bucket.
 	UntilFound bool
 }
@@ -36,7 +43,7 @@ func (r Reads) Costs(ctx context.Context, tenant quorate.TenantID, anyOf [][]*la
 	if err != nil {
 		return cardinality.Costs{}, nil, err
 	}
-	return r.CostsOf(ctx, tenant, CostQuestion{Series: selection.Condition{Any: anyOf}, ShownBy: &record})
+	return r.CostsOf(ctx, tenant, CostQuestion{Series: selection.Condition{Any: anyOf}, ShownBy: VisibilityOf(&record)})
 }
 
 // CostsOf is Costs for any stored series. It caches sealed periods, so a call after a timeout has less to do.
@@ -148,15 +155,15 @@ func (c *costCount) matchers(policy *metasvc.Policy, b *metasvc.Bucket) (matcher
 		end = max(end, set.ReadRange().End)
 	}
 	conditions := []selection.Condition{c.question.Series}
-	if t := c.question.ShownBy; t != nil {
-		shown, err := c.shown(policy.RuleOf(t), end)
+	if visible := c.question.ShownBy; visible != nil {
+		shown, err := c.shown(visible(policy, end, c.now))
 		if err != nil {
 			return nil, false, err
 		}
 		conditions = append(conditions, shown)
 	}
-	if t := c.question.HiddenBy; t != nil {
-		hidden, err := c.shown(policy.RuleOf(t), end)
+	if visible := c.question.HiddenBy; visible != nil {
+		hidden, err := c.shown(visible(policy, end, c.now))
 		if err != nil {
 			return nil, false, err
 		}
@@ -173,9 +180,8 @@ func (c *costCount) matchers(policy *metasvc.Policy, b *metasvc.Bucket) (matcher
 	return matchers, true, nil
 }
 
-// shown returns the condition for the series that a rule shows in a bucket.
-func (c *costCount) shown(rule retention.Rule, end int64) (selection.Condition, error) {
-	kept := rule.Visible(end, c.now)
+// shown returns the condition for the series that are kept.
+func (c *costCount) shown(kept wire.Kept) (selection.Condition, error) {
 	if kept.All() {
 		return selection.Condition{}, nil
 	}

@@ -62,13 +62,13 @@ func TestCostsOfSealedDaysAreCachedUntilTheyChange(t *testing.T) {
 		for _, set := range r.client.Map().Bucket(1, yesterday).Sets {
 			files += set.Sealed.File.Bytes
 		}
-		short := &metasvc.Tenant{Retention: 12 * time.Hour}
+		short := VisibilityOf(&metasvc.Tenant{Retention: 12 * time.Hour})
 		bytes, _ := r.requireCosts(t, CostQuestion{HiddenBy: short}, 40, 40)
 		require.InEpsilon(t, files, bytes, 0.01)
 		_, sets := r.requireCosts(t, CostQuestion{HiddenBy: short}, 40, 40)
 		require.Zero(t, sets)
 
-		filtered := &metasvc.Tenant{RetentionFilters: []retention.Filter{{Selector: "large", Keep: time.Minute}, {Selector: `{zone="0"}`, Keep: 99 * time.Hour}}}
+		filtered := VisibilityOf(&metasvc.Tenant{RetentionFilters: []retention.Filter{{Selector: "large", Keep: time.Minute}, {Selector: `{zone="0"}`, Keep: 99 * time.Hour}}})
 		r.requireCosts(t, CostQuestion{HiddenBy: filtered}, 25, 25)
 		r.requireCosts(t, CostQuestion{ShownBy: filtered, HiddenBy: short}, 15, 15)
 		r.requireCosts(t, CostQuestion{Series: selection.Condition{None: [][]*labels.Matcher{{named("large")}}}}, 20, 30)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/ops/metricreport"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/tenant/access"
@@ -77,8 +78,10 @@ type Config struct {
 	Costs *usage.Collector
 	// Metrics reports the cost and use of metrics.
 	Metrics *metricreport.Reporter
-	// Reader counts what series store.
+	// Reader reads the stored series.
 	Reader *reader.Reader
+	// Retentions reports the effect of retentions.
+	Retentions retentionreport.Reporter
 	// MultiTenant reports whether requests name their tenants.
 	MultiTenant bool
 	// Limits returns the limits of a tenant, and its current name.
@@ -151,13 +154,15 @@ func New(c Config) *API {
 	a.tokens = &tokenAPI{client: c.Client, tokensFile: c.TokensFile, required: c.TokensRequired, now: c.Now}
 	a.forwarders = &forwarderAPI{self: c.Node, client: c.Client, cluster: a.cluster, position: c.Position, report: c.Report, logger: c.Logger}
 	a.queries = &queryAPI{self: c.Node, client: c.Client, cluster: a.cluster, queries: c.Queries}
+	a.retention = &retentionAPI{
+		client: c.Client, tenancy: tenancy, tenantsFile: c.TenantsFile, reader: c.Reader, reports: c.Retentions, multiTenant: c.MultiTenant, now: c.Now,
+	}
 	a.tenants = &tenantAPI{
-		client: c.Client, cluster: a.cluster, costs: a.costs, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
+		client: c.Client, cluster: a.cluster, costs: a.costs, retention: a.retention, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
 	}
 	a.metrics = &metricAPI{tenancy: tenancy, reports: c.Metrics, multiTenant: c.MultiTenant}
-	a.retention = &retentionAPI{client: c.Client, tenancy: tenancy, tenantsFile: c.TenantsFile, reader: c.Reader, multiTenant: c.MultiTenant, now: c.Now}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}
-	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
+	a.policies = &policyAPI{client: c.Client, cluster: a.cluster, retention: a.retention, tenancy: tenancy, tenantsFile: c.TenantsFile, now: c.Now}
 	a.nodes = &nodeAPI{client: c.Client, cluster: a.cluster, metadata: c.Metadata, now: c.Now}
 	a.stops = &stopAPI{
 		self: c.Node, client: c.Client, cluster: a.cluster, metadata: c.Metadata, local: c.Replicas,
@@ -319,6 +324,16 @@ func (a *API) WatchProblems(ctx context.Context) { a.watcher.run(ctx) }
 // ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not
 // known.
 func (a *API) ShortSets() float64 { return a.watcher.shortSets() }
+
+// UnconfirmedRetentions returns the number of tenants of which an unconfirmed change by a file hides samples.
+func (a *API) UnconfirmedRetentions() (tenants float64) {
+	for _, f := range a.watcher.retentions.Findings() {
+		if f.Unconfirmed != nil {
+			tenants++
+		}
+	}
+	return tenants
+}
 
 // Cost returns what a tenant costs the cluster, without its name.
 func (a *API) Cost(ctx context.Context, tenant quorate.TenantID) (TenantCost, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -38,6 +39,7 @@ type Policy struct {
 type policyAPI struct {
 	client      *metasvc.Client
 	cluster     *inspector
+	retention   *retentionAPI
 	tenancy     registry.Registry
 	tenantsFile tenantsFile
 	now         func() time.Time
@@ -75,6 +77,8 @@ type PolicyDetails struct {
 	Buckets []Bucket `json:"buckets"`
 	// Shortening says what the parameter retention would delete, if it is shorter.
 	Shortening string `json:"shortening,omitempty"`
+	// Effects are those of the parameter retention, for each tenant that it concerns.
+	Effects []retentionreport.Report `json:"effects,omitempty"`
 }
 
 func (a *policyAPI) describePolicy(r *http.Request) (any, error) {
@@ -100,7 +104,11 @@ func (a *policyAPI) describePolicy(r *http.Request) (any, error) {
 	for _, b := range a.client.Map().Buckets(p.ID) {
 		d.Buckets = append(d.Buckets, listBucket(p, b, samples))
 	}
-	return d, nil
+	var warnings []string
+	if retention > 0 {
+		d.Effects, warnings = a.retention.effectsOfPolicy(r.Context(), *p, retention)
+	}
+	return warned{d, warnings}, nil
 }
 
 // The parameters for a change of a policy. They have the names of the settings that

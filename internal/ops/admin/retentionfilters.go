@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/retention"
@@ -45,6 +46,10 @@ type RetentionState struct {
 	NextPurge string `json:"next_purge,omitempty"`
 	// PurgedUntil is the time before which expired series may be gone.
 	PurgedUntil string `json:"purged_until,omitempty"`
+	// Unconfirmed is what changes by a file hide, until an operator confirms them or their grace ends.
+	Unconfirmed *retentionreport.Unconfirmed `json:"unconfirmed,omitempty"`
+	// CutRules are the stored rules that look back further than their series are kept.
+	CutRules []retentionreport.Reader `json:"rules_cut_short,omitempty"`
 }
 
 // RetentionChange is a change of a tenant's retention, or its preview.
@@ -57,6 +62,8 @@ type RetentionChange struct {
 	// Hides is what queries no longer see, and Restores what they see again. Only a preview has them.
 	Hides    *cardinality.Cost `json:"hides,omitempty"`
 	Restores *cardinality.Cost `json:"restores,omitempty"`
+	// Effect is the whole report. Only a preview has it.
+	Effect *retentionreport.Report `json:"effect,omitempty"`
 	// GraceEnds is until when the hidden series stay stored. Before format 14, only a tenant with filters has a grace.
 	GraceEnds string `json:"grace_ends,omitempty"`
 }
@@ -67,6 +74,7 @@ type retentionAPI struct {
 	tenancy     registry.Registry
 	tenantsFile tenantsFile
 	reader      *reader.Reader
+	reports     retentionreport.Reporter
 	multiTenant bool
 	now         func() time.Time
 }
@@ -140,11 +148,33 @@ func (a *retentionAPI) show(r *http.Request) (any, error) {
 			s.GraceEnds = toSecond(last.Until + retention.Grace.Milliseconds())
 		}
 	}
-	count := costCounter{reader: a.reader, tenant: t.ID}
-	if s.Hidden, err = count.total(r.Context(), reader.CostQuestion{HiddenBy: &t}); err != nil {
-		count.warnings = append(count.warnings, err.Error())
+	var warnings []string
+	if s.Hidden, warnings, err = a.reports.Hidden(r.Context(), t); err != nil {
+		warnings = append(warnings, err.Error())
+	} else {
+		warnings = append(warnings, a.addFindings(r.Context(), &s, t)...)
 	}
-	return warned{s, count.warnings}, nil
+	return warned{s, warnings}, nil
+}
+
+// addFindings adds what the status reports of a tenant, as of now, and returns it as warnings.
+func (a *retentionAPI) addFindings(ctx context.Context, s *RetentionState, t metasvc.Tenant) (warnings []string) {
+	var err error
+	if s.Unconfirmed, err = a.reports.Unconfirmed(ctx, t, a.now()); err != nil {
+		return []string{err.Error()}
+	}
+	if s.Unconfirmed != nil {
+		warnings = s.Unconfirmed.Report.Warnings()
+	}
+	if s.CutRules, err = a.reports.CutRules(ctx, t); err != nil {
+		return append(warnings, err.Error())
+	}
+	for _, rule := range s.CutRules {
+		if !slices.Contains(warnings, rule.String()) {
+			warnings = append(warnings, rule.String())
+		}
+	}
+	return warnings
 }
 
 // parseRetentionEdit rejects unknown parameters: without a misspelt add, the rest would keep less.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -91,13 +90,13 @@ func (a *retentionAPI) previewGraceEnd(r *http.Request) (any, error) {
 	end := GraceEnd{Tenants: []string{}, Hidden: make(map[string]*cardinality.Cost), Days: make(map[string]int)}
 	var warnings []string
 	for _, t := range g.tenants {
-		count := costCounter{reader: a.reader, tenant: t.ID}
-		if hidden, err := count.total(r.Context(), reader.CostQuestion{HiddenBy: &t}); err != nil {
+		hidden, incomplete, err := a.reports.Hidden(r.Context(), t)
+		if err != nil {
 			warnings = append(warnings, fmt.Sprintf("tenant %q: %v", t.Name, err))
 		} else {
 			end.Hidden[t.Name] = hidden
 		}
-		end.Tenants, warnings = append(end.Tenants, t.Name), append(warnings, count.warnings...)
+		end.Tenants, warnings = append(end.Tenants, t.Name), append(warnings, incomplete...)
 	}
 	for _, p := range g.policies {
 		end.Policies = append(end.Policies, p.Name)

@@ -3,16 +3,19 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
-	"slices"
+	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/reader"
-	"github.com/quorate/quorate/internal/query/cardinality"
-	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/metasvc"
 )
+
+// effectsTimeout bounds the counts for a tenant's or policy's description. A policy may have very many tenants.
+const effectsTimeout = time.Minute
 
 func (a *retentionAPI) servePreview(r *http.Request) (any, error) {
 	edit, err := parseRetentionEdit(r)
@@ -23,79 +26,68 @@ func (a *retentionAPI) servePreview(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return warned{change, warnings}, nil
+	return warned{change, append(warnings, change.Effect.Warnings()...)}, nil
 }
 
-// preview counts what an edit would hide and restore now. It fails if a set cannot be counted.
+// preview reports the effect that an edit would have now. The warnings lack those of the report. It fails
+// if a set cannot be counted.
 func (a *retentionAPI) preview(ctx context.Context, tenant string, edit registry.RetentionEdit) (c RetentionChange, warnings []string, _ error) {
 	before, after, err := a.edited(ctx, tenant, edit)
 	if err != nil {
 		return c, nil, err
 	}
-	count := costCounter{reader: a.reader, tenant: before.ID}
-	c, count.warnings = a.describe(before, after)
-	if c.Hides, err = count.total(ctx, reader.CostQuestion{ShownBy: &before, HiddenBy: &after}); err != nil {
-		return c, nil, err
-	}
-	if c.Restores, err = count.total(ctx, reader.CostQuestion{ShownBy: &after, HiddenBy: &before}); err != nil {
-		return c, nil, err
-	}
-	for _, f := range after.RetentionFilters {
-		if err := count.checkEffect(ctx, f, after.RetentionFilters); err != nil {
-			return c, nil, err
-		}
-	}
-	return c, count.warnings, nil
-}
-
-// costCounter counts the stored series of a tenant, and collects the warnings.
-type costCounter struct {
-	reader    *reader.Reader
-	tenant    quorate.TenantID // 0 if it does not exist yet
-	selectors retention.Selectors
-	warnings  []string
-}
-
-func (c *costCounter) total(ctx context.Context, q reader.CostQuestion) (*cardinality.Cost, error) {
-	if c.tenant == 0 {
-		return new(cardinality.Cost), nil
-	}
-	costs, warnings, err := c.reader.CostsOf(ctx, c.tenant, q)
+	m := a.client.Map()
+	report, err := a.reports.Report(ctx, before, retentionreport.RulesOf(m, before), retentionreport.RulesOf(m, after))
 	if err != nil {
-		return nil, fmt.Errorf("count the stored series: %w", err)
+		return c, nil, err
 	}
-	for text := range warnings {
-		if !slices.Contains(c.warnings, text) {
-			c.warnings = append(c.warnings, text)
-		}
-	}
-	return new(costs.Total()), nil
+	c, warnings = a.describe(before, after)
+	c.Effect, c.Hides, c.Restores = &report, &report.Hides, &report.Restores
+	return c, warnings, nil
 }
 
-// checkEffect warns if one of some filters decides the retention of no stored series.
-func (c *costCounter) checkEffect(ctx context.Context, f retention.Filter, all []retention.Filter) error {
-	var decided selection.Condition
-	for _, other := range all {
-		switch matchers, err := c.selectors.Matchers(other.Selector); {
-		case err != nil:
-			return err
-		case other == f:
-			decided.Any = append(decided.Any, matchers)
-		case other.Keep > f.Keep:
-			decided.None = append(decided.None, matchers)
+// effectsOfTenant reports the effect that another retention of a tenant would have. 0 stands for its policy's.
+func (a *retentionAPI) effectsOfTenant(ctx context.Context, t metasvc.Tenant, keep time.Duration) ([]retentionreport.Report, []string) {
+	return a.effects(ctx, []metasvc.Tenant{t}, func(m *metasvc.Map, t metasvc.Tenant) retentionreport.Rules {
+		t.Retention = keep
+		return retentionreport.RulesOf(m, t)
+	})
+}
+
+// effectsOfPolicy reports the effect that another retention of a policy would have on each of its tenants.
+func (a *retentionAPI) effectsOfPolicy(ctx context.Context, p metasvc.Policy, keep time.Duration) ([]retentionreport.Report, []string) {
+	p.Retention = keep
+	return a.effects(ctx, a.client.Tenants(), func(m *metasvc.Map, t metasvc.Tenant) retentionreport.Rules {
+		return retentionreport.RulesOf(m, t, p)
+	})
+}
+
+// effects returns the reports of the tenants whose general retention changes, and their warnings. A failed
+// count is a warning too, because a retention must be changeable while a day cannot be read.
+func (a *retentionAPI) effects(ctx context.Context, tenants []metasvc.Tenant, changed func(*metasvc.Map, metasvc.Tenant) retentionreport.Rules) (reports []retentionreport.Report, warnings []string) {
+	ctx, cancel := context.WithTimeoutCause(ctx, effectsTimeout, quorate.Errorf(quorate.Unavailable, "it takes over %v; a repeated preview is faster", effectsTimeout))
+	defer cancel()
+	m := a.client.Map()
+	for _, t := range tenants {
+		before, after := retentionreport.RulesOf(m, t), changed(m, t)
+		if t.Deleted != 0 || maps.EqualFunc(before, after, func(a, b retention.Rule) bool { return a.General == b.General }) {
+			continue
+		}
+		report, err := a.reports.Report(ctx, t, before, after)
+		if ctx.Err() != nil {
+			return reports, append(warnings, fmt.Sprintf("the effect on tenant %q and any later ones is not known: %v", t.Name, context.Cause(ctx)))
+		}
+		if err != nil {
+			warnings = append(warnings, fmt.Sprintf("the effect on tenant %q is not known: %v", t.Name, err))
+			continue
+		}
+		reports = append(reports, report)
+		for _, text := range report.Warnings() {
+			if a.multiTenant {
+				text = fmt.Sprintf("tenant %q: %s", t.Name, text)
+			}
+			warnings = append(warnings, text)
 		}
 	}
-	found, err := c.total(ctx, reader.CostQuestion{Series: decided, UntilFound: true})
-	if err != nil || found.Series > 0 {
-		return err
-	}
-	switch found, err = c.total(ctx, reader.CostQuestion{Series: selection.Condition{Any: decided.Any}, UntilFound: true}); {
-	case err != nil:
-		return err
-	case found.Series > 0:
-		c.warnings = append(c.warnings, registry.OverruledWarning(f))
-	default:
-		c.warnings = append(c.warnings, fmt.Sprintf("the filter %v matches no stored series", f))
-	}
-	return nil
+	return reports, warnings
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/ops/savings"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -36,12 +37,12 @@ func (a savingsAPI) advise(r *http.Request) (any, error) {
 		Describe: func(ctx context.Context, metric string) (metricreport.Detail, error) {
 			return a.reports.Describe(ctx, metricreport.Scope{ID: t.ID, Name: t.Name, Admin: true}, metric)
 		},
-		Preview: func(ctx context.Context, add []string) (metricreport.Cost, []string, error) {
+		Preview: func(ctx context.Context, add []string) (retentionreport.Report, []string, error) {
 			c, warnings, err := a.retention.preview(ctx, t.Name, registry.RetentionEdit{Add: add})
 			if err != nil {
-				return metricreport.Cost{}, nil, err
+				return retentionreport.Report{}, nil, err
 			}
-			return *c.Hides, warnings, nil
+			return *c.Effect, warnings, nil
 		},
 	}.Advise(r.Context(), change)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
@@ -42,6 +43,7 @@ type tenantAPI struct {
 	client      *metasvc.Client
 	cluster     *inspector
 	costs       *tenantCosts
+	retention   *retentionAPI
 	tenancy     registry.Registry
 	tenantsFile tenantsFile
 	limits      func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)
@@ -148,6 +150,8 @@ type TenantDetails struct {
 	Limits     []Limit     `json:"limits"`
 	// Shortening says what the parameter retention would delete, if it is shorter.
 	Shortening string `json:"shortening,omitempty"`
+	// Effects are those of the parameter retention, for the tenant if it changes anything.
+	Effects []retentionreport.Report `json:"effects,omitempty"`
 }
 
 // Placement is the policy that applies to a tenant's samples from a time on.
@@ -175,7 +179,11 @@ func (a *tenantAPI) describeTenant(r *http.Request) (any, error) {
 		}
 		d.Placements = append(d.Placements, placement)
 	}
-	return d, nil
+	var warnings []string
+	if r.FormValue("retention") != "" {
+		d.Effects, warnings = a.retention.effectsOfTenant(r.Context(), t, retention)
+	}
+	return warned{d, warnings}, nil
 }
 
 // setRetention sets the retention of one tenant, if it is shorter than its policy's. 0s

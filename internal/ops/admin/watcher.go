@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -47,6 +48,7 @@ type watcher struct {
 	client       *metasvc.Client
 	cluster      *inspector
 	costs        *tenantCosts
+	retentions   *retentionreport.Monitor
 	metadata     MetadataGroup
 	replaceAfter time.Duration
 	now          func() time.Time
@@ -80,7 +82,8 @@ type watcher struct {
 func newWatcher(c Config, cluster *inspector, costs *tenantCosts) *watcher {
 	w := &watcher{
 		self: c.Node, client: c.Client, cluster: cluster, costs: costs, metadata: c.Metadata, replaceAfter: c.ReplaceAfter, now: c.Now,
-		wanted: make(chan chan []problems.Problem), damaged: make(map[quorate.NodeID]map[quorate.ReplicaSetID]string),
+		retentions: retentionreport.NewMonitor(c.Retentions, c.Client.Tenants, c.Now),
+		wanted:     make(chan chan []problems.Problem), damaged: make(map[quorate.NodeID]map[quorate.ReplicaSetID]string),
 	}
 	w.short.Store(-1)
 	return w
@@ -89,9 +92,10 @@ func newWatcher(c Config, cluster *inspector, costs *tenantCosts) *watcher {
 func (w *watcher) run(ctx context.Context) {
 	w.begun.Store(true)
 	w.remember(ctx)
-	var costs sync.WaitGroup
-	defer costs.Wait()
-	costs.Go(func() { w.followCosts(ctx) })
+	var counts sync.WaitGroup
+	defer counts.Wait()
+	counts.Go(func() { w.followCosts(ctx) })
+	counts.Go(func() { w.retentions.Run(ctx) })
 
 	second := waiting.NewTicker(time.Second)
 	defer second.Stop()
@@ -260,7 +264,7 @@ func (w *watcher) look(ctx context.Context) {
 	began := w.now()
 	p := problems.Picture{Self: w.self, ReplaceAfter: w.replaceAfter, Tenants: w.limited(), Knows: w.memory.Knows, Leaderless: w.leaderless, Unopened: w.unopened}
 	led := w.awaitLeader(ctx, &p)
-	p.Now, p.Map = w.now(), w.client.Map()
+	p.Now, p.Map, p.Retentions = w.now(), w.client.Map(), w.retentions.Findings()
 	if led {
 		p.Reports = w.cluster.reports(ctx, w.cluster.heardLately(p.Beats))
 		p.Moves = sync.OnceValue(func() []problems.Move { return w.cluster.knownMoves(ctx) })

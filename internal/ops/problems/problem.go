@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/placement"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -106,6 +107,8 @@ type Picture struct {
 	Moves func() []Move
 	// Irreplaceable returns the nodes whose replicas would not fit on the others. It may be nil.
 	Irreplaceable func() map[quorate.NodeID]placement.Shortage
+	// Retentions are the last findings about the retentions of tenants.
+	Retentions []retentionreport.Finding
 	// Tenants are those that have limits.
 	Tenants []Tenant
 	// Knows reports whether a problem existed a moment ago. Nil means that none did.
@@ -177,6 +180,7 @@ func Find(p Picture) (list []Problem, short int) {
 		f.ruleFiles()
 		f.notifications()
 	}
+	f.retentionEffects()
 	f.tenants()
 	f.tokens()
 	f.pairs()

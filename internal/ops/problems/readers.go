@@ -42,6 +42,12 @@ func ForOperators(found []Problem) []Problem {
 			Todo: "Raise their limits if they need more. The metric quorate_tenant_limit_active_series has them all.",
 		}
 	})
+	list = abridge(list, unconfirmedPrefix, func(left int) Problem {
+		return Problem{What: "A retention from a file hides samples of " + moreTenants(left), Effect: "They are purged a week after the change.", Todo: unconfirmedTodo}
+	})
+	list = abridge(list, cutShortPrefix, func(left int) Problem {
+		return Problem{What: "Rules of " + moreTenants(left) + " look back further than the retention", Effect: cutShortEffect, Todo: cutShortTodo}
+	})
 	return abridge(list, nearPrefix, func(left int) Problem {
 		return Problem{
 			What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",
@@ -64,10 +70,16 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 	}
 	own = ForOperators(own)
 	for i := range own {
-		if strings.HasPrefix(own[i].ID, lossPrefix) || strings.HasPrefix(own[i].ID, mergePrefix) {
-			own[i].Command = ""
-		} else if !strings.HasPrefix(own[i].ID, rulesPrefix) && !strings.HasPrefix(own[i].ID, pairsPrefix) {
-			own[i].Todo, own[i].Command = "Send less, or ask an operator for a higher limit.", ""
+		p := &own[i]
+		switch is := func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) }; {
+		case is(lossPrefix), is(mergePrefix):
+			p.Command = ""
+		case is(unconfirmedPrefix): // its effect may name the clients of other tenants
+			p.Effect, p.Todo, p.Command = "Queries no longer see some old samples.", "If you need them, tell an operator before the purge.", ""
+		case is(cutShortPrefix):
+			p.Todo, p.Command = "Shorten their ranges and offsets, or ask an operator for a longer retention.", ""
+		case !is(rulesPrefix) && !is(pairsPrefix):
+			p.Todo, p.Command = "Send less, or ask an operator for a higher limit.", ""
 		}
 	}
 	own = sorted(append(own, undeliveredFor(found, covers)...))

@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/metricreport"
-	"github.com/quorate/quorate/internal/tenant/registry"
-	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 )
 
 const day = 24 * time.Hour
@@ -77,8 +75,8 @@ type Advisor struct {
 	Storage Storage
 	// Describe returns the cost and use of a metric.
 	Describe func(ctx context.Context, metric string) (metricreport.Detail, error)
-	// Preview returns what further retention filters would hide, with warnings about them.
-	Preview func(ctx context.Context, add []string) (hides metricreport.Cost, warnings []string, err error)
+	// Preview returns the effect of further retention filters, and the warnings that the report does not have.
+	Preview func(ctx context.Context, add []string) (_ retentionreport.Report, warnings []string, err error)
 	Now     time.Time
 }
 
@@ -108,8 +106,7 @@ func (a Advisor) Advise(ctx context.Context, c Change) (*Advice, error) {
 	case len(c.Without) > 0:
 		err = a.aggregate(ctx, advice, c, detail)
 	default:
-		advice.addEffects(detail.Users, c)
-		err = a.shorten(ctx, advice, []string{c.Metric}, c.Keep)
+		err = a.shorten(ctx, advice, c, []string{c.Metric}, detail.Users)
 	}
 	return advice, err
 }
@@ -117,40 +114,11 @@ func (a Advisor) Advise(ctx context.Context, c Change) (*Advice, error) {
 func (a Advisor) drop(advice *Advice, detail metricreport.Detail) error {
 	advice.Summary = "New samples are dropped as they arrive, and cannot be brought back. The stored ones stay, so the saving is complete when their retention has ended."
 	advice.Saving = detail.Cost
-	advice.addEffects(detail.Users, Change{Drop: true})
+	advice.addEffects(detail.Users, Change{Drop: true}, nil)
 	if a.Tenant.Forwards {
 		advice.warn("The tenant's forwarders would no longer get the metric either. Its use at their targets is unknown.")
 	}
 	return a.Tenant.writeDrop(advice, detail.Metric)
-}
-
-// shorten completes advice that gives metrics a retention, and may add further filters.
-func (a Advisor) shorten(ctx context.Context, advice *Advice, metrics []string, keep time.Duration, further ...retention.Filter) error {
-	filters := append([]retention.Filter{filterFor(metrics, keep)}, further...)
-	hides, warnings, err := a.Preview(ctx, textsOf(filters))
-	if err != nil {
-		return err
-	}
-	advice.Saving, advice.Warnings = hides, append(advice.Warnings, warnings...)
-	advice.Retention = model.Duration(keep).String()
-	advice.Summary = fmt.Sprintf("Queries stop showing days older than %s at once. These leave the disks after a week; until then, the change can be undone.", advice.Retention)
-	if slices.Contains(warnings, registry.OverruledWarning(filters[0])) && !a.Tenant.shortens(filters[0]) {
-		advice.Summary = "The stored series keep their present retention."
-		advice.Affected, advice.Unaffected = []Effect{}, advice.Unaffected+len(advice.Affected)
-	}
-	if len(metrics) > 1 {
-		advice.Summary += fmt.Sprintf(" This concerns the whole family: %s.", groupingFor(metrics))
-	}
-	if advice.Rules != nil {
-		advice.Summary += " The saving leaves out what the recorded series will take."
-	}
-	if others := a.Tenant.overlapping(metrics, filters[0]); len(others) > 0 {
-		advice.Summary += fmt.Sprintf(" Series that also match %s get the longer retention.", strings.Join(textsOf(others), " or "))
-	}
-	if now := a.Tenant.retentionOf(filters[0].Selector); keep >= now {
-		advice.warn("%s is not shorter than the present retention of %v.", advice.Retention, model.Duration(now))
-	}
-	return a.Tenant.writeFilters(advice, filters)
 }
 
 func (a Advisor) aggregate(ctx context.Context, advice *Advice, c Change, detail metricreport.Detail) error {
@@ -174,7 +142,6 @@ func (a Advisor) aggregate(ctx context.Context, advice *Advice, c Change, detail
 		}
 		users = append(users, sibling.Users...)
 	}
-	advice.addEffects(users, c)
 	advice.warn("The rules record only from now on. Shorten the retention when they have recorded as much history as you need.")
 	if s.guessed {
 		advice.warn("The metric has no type in its metadata, and looks like a %s. Check that, and choose the type if it is wrong.", s.kind)
@@ -189,5 +156,5 @@ func (a Advisor) aggregate(ctx context.Context, advice *Advice, c Change, detail
 	if err != nil {
 		return err
 	}
-	return a.shorten(ctx, advice, s.metrics, c.Keep, kept...)
+	return a.shorten(ctx, advice, c, s.metrics, users, kept...)
 }

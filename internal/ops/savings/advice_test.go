@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/tenant/retention"
@@ -33,8 +34,8 @@ func advisor(users ...metricreport.User) Advisor {
 		Describe: func(_ context.Context, metric string) (metricreport.Detail, error) {
 			return metricreport.Detail{Row: metricreport.Row{Metric: metric, Cost: metricreport.Cost{Samples: uint64(len(metric))}}, Users: users}, nil
 		},
-		Preview: func(context.Context, []string) (metricreport.Cost, []string, error) {
-			return metricreport.Cost{}, nil, nil
+		Preview: func(context.Context, []string) (retentionreport.Report, []string, error) {
+			return retentionreport.Report{}, nil, nil
 		},
 		Now: time.Unix(600, 0),
 	}
@@ -229,6 +230,14 @@ func TestOnlyUsersWhoseResultsChangeAreAffected(t *testing.T) {
 	advice, _ := advise(t, a, Change{Metric: "native", Drop: true})
 	require.Contains(t, advice.Warnings[0], "forwarders")
 	require.Len(t, advice.Affected, 3)
+	a.Preview = func(context.Context, []string) (r retentionreport.Report, _ []string, _ error) {
+		for _, text := range []string{"total", "pods"} {
+			r.CutShort = append(r.CutShort, retentionreport.Reader{
+				Identity: retentionreport.Identity{Text: text}, Lookback: model.Duration(month * time.Second), Kept: model.Duration(2 * day),
+			})
+		}
+		return r, nil, nil
+	}
 	advice, _ = advise(t, a, Change{Metric: "classic_bucket", Without: []string{"pod"}})
 	require.Contains(t, advice.Summary, "classic_bucket, classic_count, classic_sum")
 	require.Equal(t, 1, advice.Unaffected)
@@ -253,18 +262,28 @@ func TestChangesThatCannotWorkAreRejected(t *testing.T) {
 	}
 }
 
-func TestAnOverruledFilterAffectsNobody(t *testing.T) {
-	a := advisor(metricreport.User{Text: "report", LookbackSeconds: 900 * 86400})
-	a.Tenant.Retention.Filters = []retention.Filter{{Selector: `{__name__=~"slo:.*"}`, Keep: 730 * day}}
-	a.Preview = func(_ context.Context, add []string) (metricreport.Cost, []string, error) {
-		f, err := retention.ParseFilter(add[0])
-		return metricreport.Cost{}, []string{registry.OverruledWarning(f)}, err
+func TestANarrowedFilterLeavesOutExactlyTheSeriesOfShorterOnes(t *testing.T) {
+	metrics := []string{"m_count", "m_sum"}
+	for _, stored := range [][]string{
+		{`{env="test"}:2d`},
+		{`{env="test",pod=~"a|b"}:2d`, `{pod!="c"}:3d`, `{env="live"}:1y`},
+		{`{__name__=~"m.*",env!~"li.e"}:2d`, `{__name__="other"}:1d`},
+		{`{__name__="m_sum"}:2d`},
+	} {
+		filters, err := retention.ParseFilters(stored)
+		require.NoError(t, err)
+		before := retention.Rule{General: 30 * day, Filters: filters}
+		after := retention.Rule{General: 30 * day, Filters: append(Tenant{Retention: before}.narrowed(metrics, filterFor(metrics, 10*day), 0), filters...)}
+		for i := range 2 * 2 * 3 {
+			series := labels.FromStrings(model.MetricNameLabel, metrics[i%2], "env", []string{"test", "live"}[i/2%2], "pod", []string{"a", "c", ""}[i/4])
+			want, err := new(retention.Selectors).RetentionOf(before, series)
+			require.NoError(t, err)
+			if want == before.General {
+				want = 10 * day
+			}
+			got, err := new(retention.Selectors).RetentionOf(after, series)
+			require.NoError(t, err)
+			require.Equal(t, want, got, "%v by %v", series, after.Filters)
+		}
 	}
-	advice, _ := advise(t, a, Change{Metric: "slo:err"})
-	require.Empty(t, advice.Affected)
-	require.Equal(t, 1, advice.Unaffected)
-
-	a.Tenant.Retention.Filters = append(a.Tenant.Retention.Filters, filterFor([]string{"slo:err"}, 1000*day))
-	advice, _ = advise(t, a, Change{Metric: "slo:err"})
-	require.Len(t, advice.Affected, 1, "it replaces the longest filter")
 }

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/ops/retentionreport"
 )
 
 // Effect is what a change does to a panel, rule or client.
@@ -17,49 +15,38 @@ type Effect struct {
 	Effect string `json:"effect"`
 }
 
-// addEffects notes what a change does to the users of its metrics.
-func (a *Advice) addEffects(users []metricreport.User, c Change) {
-	type identity struct{ text, group, id string }
-	var order []identity
-	reads := make(map[identity][]metricreport.User) // one may read several metrics, or in several ways
+// addEffects notes what a change does to the users of its metrics. cutShort are those that lose old samples.
+func (a *Advice) addEffects(users []metricreport.User, c Change, cutShort []retentionreport.Reader) {
+	var order []retentionreport.Identity
+	reads := make(map[retentionreport.Identity][]metricreport.User) // one may read several metrics, or in several ways
 	for _, u := range users {
 		if u.Browses() || u.Kind == "rule" && !u.Stored {
 			continue
 		}
-		id := identity{u.Text, u.GroupID, u.ID}
+		id := retentionreport.IdentityOf(u)
 		if reads[id] == nil {
 			order = append(order, id)
 		}
 		reads[id] = append(reads[id], u)
 	}
 	a.Affected = []Effect{}
-	for _, id := range order {
-		if effect := c.effectOn(reads[id]); effect != "" {
-			a.Affected = append(a.Affected, Effect{id.text, effect})
+	if c.Drop {
+		for _, id := range order {
+			a.Affected = append(a.Affected, Effect{id.Text, "Would get no new samples."})
 		}
+		return
 	}
-	a.Unaffected = len(order) - len(a.Affected)
+	for _, r := range cutShort {
+		a.Affected = append(a.Affected, Effect{r.Text, c.effectOn(r, reads[r.Identity])})
+		delete(reads, r.Identity)
+	}
+	a.Unaffected = len(reads)
 }
 
-// effectOn returns what changes for the reads of one user, or "" for nothing.
-func (c Change) effectOn(reads []metricreport.User) string {
-	if c.Drop {
-		return "Would get no new samples."
-	}
-	var lookback time.Duration
-	for _, u := range reads {
-		lookback = max(lookback, time.Duration(u.LookbackSeconds)*time.Second)
-	}
-	if lookback <= c.Keep {
-		return ""
-	}
-	if days := lookback.Truncate(day); days > c.Keep {
-		lookback = days
-	}
-	effect := fmt.Sprintf("Looks back %v, and would get %v.", model.Duration(lookback), model.Duration(c.Keep))
-	if lookback > 20*365*day { // it named no start
-		effect = fmt.Sprintf("Reads all times, and would get %v.", model.Duration(c.Keep))
-	}
+// effectOn returns what changes for a reader that is cut short.
+func (c Change) effectOn(r retentionreport.Reader, reads []metricreport.User) string {
+	reach := r.Reach()
+	effect := fmt.Sprintf("%s%s, and would get %v.", strings.ToUpper(reach[:1]), reach[1:], r.Kept)
 	var needed []string
 	for _, label := range c.Without {
 		if slices.ContainsFunc(reads, func(u metricreport.User) bool { return u.Needs(label) }) {

@@ -73,11 +73,6 @@ func (t Tenant) overlapping(metrics []string, added retention.Filter) (others []
 	return others
 }
 
-// shortens reports whether a new filter replaces a longer one.
-func (t Tenant) shortens(added retention.Filter) bool {
-	return slices.ContainsFunc(t.Retention.Filters, func(f retention.Filter) bool { return f.Selector == added.Selector && f.Keep > added.Keep })
-}
-
 // retentionOf returns the retention that a filter with a selector would replace.
 func (t Tenant) retentionOf(selector string) time.Duration {
 	for _, f := range t.Retention.Filters {

@@ -1,0 +1,174 @@
+package retentionreport
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/ops/metricreport"
+	"github.com/quorate/quorate/internal/query/cardinality"
+	"github.com/quorate/quorate/internal/query/metricuse"
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Storage counts the stored series of the cluster. It is safe for concurrent use.
+type Storage interface {
+	CostsOf(ctx context.Context, tenant quorate.TenantID, q reader.CostQuestion) (cardinality.Costs, annotations.Annotations, error)
+}
+
+// Reporter makes reports. All fields are required. It is safe for concurrent use.
+type Reporter struct {
+	Storage Storage
+	Map     func() *metasvc.Map
+	// Windows returns what the rules of a group would read now.
+	Windows func(*metasvc.RuleGroup) []metricuse.Window
+	// Users is metricreport.Reporter.Users.
+	Users func(ctx context.Context, s metricreport.Scope, visit func(u metricreport.User, metrics []string)) (metricreport.Coverage, error)
+}
+
+// count is one report under way.
+type count struct {
+	Reporter
+	tenant     metasvc.Tenant // its ID is 0 if it does not exist yet
+	selectors  retention.Selectors
+	incomplete []string
+}
+
+// Report returns the effect that a change of a tenant's retention has now. It fails if a set cannot be counted.
+func (r Reporter) Report(ctx context.Context, t metasvc.Tenant, before, after Rules) (Report, error) {
+	c, report := &count{Reporter: r, tenant: t}, Report{Tenant: t.Name}
+	hides, err := c.costs(ctx, reader.CostQuestion{ShownBy: before.visible, HiddenBy: after.visible})
+	if err != nil {
+		return Report{}, err
+	}
+	restores, err := c.costs(ctx, reader.CostQuestion{ShownBy: after.visible, HiddenBy: before.visible})
+	if err != nil {
+		return Report{}, err
+	}
+	report.Hides, report.Restores = hides.Total(), restores.Total()
+	report.Metrics, report.MetricCount = largest(hides), len(hides.Metrics)
+	if report.Shortened, err = c.shortened(ctx, before, after); err != nil {
+		return Report{}, err
+	}
+	if report.Lengthened, err = c.shortened(ctx, after, before); err != nil {
+		return Report{}, err
+	}
+	if report.IdleFilters, err = c.idleFilters(ctx, after.filters()); err != nil {
+		return Report{}, err
+	}
+	if report.Separated, err = c.separated(ctx, after, report.Shortened, report.Lengthened); err != nil {
+		return Report{}, err
+	}
+	if report.CutShort, err = c.cutByChange(ctx, before, after, report.Shortened); err != nil {
+		return Report{}, err
+	}
+	report.Incomplete = c.incomplete
+	return report, nil
+}
+
+// Hidden returns what has expired of a tenant and is still stored, with the warnings of the storage.
+func (r Reporter) Hidden(ctx context.Context, t metasvc.Tenant) (*cardinality.Cost, []string, error) {
+	c := &count{Reporter: r, tenant: t}
+	hidden, err := c.costs(ctx, reader.CostQuestion{HiddenBy: reader.VisibilityOf(&t)})
+	if err != nil {
+		return nil, nil, err
+	}
+	return new(hidden.Total()), c.incomplete, nil
+}
+
+func (c *count) costs(ctx context.Context, q reader.CostQuestion) (cardinality.Costs, error) {
+	if c.tenant.ID == 0 {
+		return cardinality.Costs{}, nil
+	}
+	costs, warnings, err := c.Storage.CostsOf(ctx, c.tenant.ID, q)
+	if err != nil {
+		return costs, fmt.Errorf("count the stored series: %w", err)
+	}
+	c.note(slices.Sorted(maps.Keys(warnings))...)
+	return costs, nil
+}
+
+// exists reports whether a question selects a stored series.
+func (c *count) exists(ctx context.Context, q reader.CostQuestion) (bool, error) {
+	q.UntilFound = true
+	found, err := c.costs(ctx, q)
+	return found.Total().Series > 0, err
+}
+
+func (c *count) note(texts ...string) {
+	for _, text := range texts {
+		if !slices.Contains(c.incomplete, text) {
+			c.incomplete = append(c.incomplete, text)
+		}
+	}
+}
+
+func largest(costs cardinality.Costs) []cardinality.MetricCost {
+	metrics := slices.SortedStableFunc(slices.Values(costs.Metrics), func(a, b cardinality.MetricCost) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(b.Samples, a.Samples))
+	})
+	return slices.Clone(metrics[:min(len(metrics), maxMetrics)])
+}
+
+// shortened returns the metrics of which a change shortens the retention of a series, each with the
+// shortest new retention. The series need not be old enough to be hidden yet.
+func (c *count) shortened(ctx context.Context, before, after Rules) (map[string]time.Duration, error) {
+	metrics := make(map[string]time.Duration)
+	for _, keep := range after.durations() {
+		if agreeAt(before, after, keep) {
+			continue
+		}
+		costs, err := c.costs(ctx, reader.CostQuestion{ShownBy: before.longerThan(keep), HiddenBy: after.longerThan(keep)})
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range costs.Metrics {
+			metrics[m.Metric] = cmp.Or(metrics[m.Metric], keep)
+		}
+	}
+	return metrics, nil
+}
+
+func (c *count) idleFilters(ctx context.Context, filters []retention.Filter) (warnings []string, _ error) {
+	for _, f := range filters {
+		switch warning, err := c.checkEffect(ctx, f, filters); {
+		case err != nil:
+			return nil, err
+		case warning != "":
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings, nil
+}
+
+// checkEffect returns a warning if one of some filters decides the retention of no stored series.
+func (c *count) checkEffect(ctx context.Context, f retention.Filter, all []retention.Filter) (warning string, _ error) {
+	var decided selection.Condition
+	for _, other := range all {
+		switch matchers, err := c.selectors.Matchers(other.Selector); {
+		case err != nil:
+			return "", err
+		case other == f:
+			decided.Any = append(decided.Any, matchers)
+		case other.Keep > f.Keep:
+			decided.None = append(decided.None, matchers)
+		}
+	}
+	if found, err := c.exists(ctx, reader.CostQuestion{Series: decided}); err != nil || found {
+		return "", err
+	}
+	if found, err := c.exists(ctx, reader.CostQuestion{Series: selection.Condition{Any: decided.Any}}); err != nil || found {
+		return registry.OverruledWarning(f), err
+	}
+	return fmt.Sprintf("the filter %v matches no stored series", f), nil
+}

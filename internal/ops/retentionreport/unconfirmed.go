@@ -1,0 +1,99 @@
+package retentionreport
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/tenant/retention"
+	"github.com/quorate/quorate/metasvc"
+)
+
+// Unconfirmed is what files have hidden of a tenant without an operator's consent, during the grace.
+type Unconfirmed struct {
+	// Report is nil if the effect cannot be counted. Of several changes, it is the largest.
+	Report *Report `json:"effect,omitempty"`
+	// Changed is the date of the first change that hides something.
+	Changed time.Time `json:"changed"`
+	// Own means that the tenant's own retention or filters have changed. Policies are the shortened ones.
+	Own      bool     `json:"own"`
+	Policies []string `json:"policies,omitempty"`
+}
+
+// Purge returns when the grace of the first change ends.
+func (u Unconfirmed) Purge() time.Time { return u.Changed.Add(retention.Grace) }
+
+// fileChange is a retention that a file has replaced at a date (ms).
+type fileChange struct {
+	date   int64
+	before Rules
+	// own means that it was the tenant's, not a policy's. Those come last, the oldest first.
+	own bool
+}
+
+// fileChanges returns the unconfirmed changes that concern a tenant, and what they have changed.
+func fileChanges(m *metasvc.Map, t metasvc.Tenant, now int64) (changes []fileChange, u Unconfirmed) {
+	var formerPolicies []metasvc.Policy
+	for _, at := range t.Placements {
+		p := m.Policy(at.Policy)
+		if p == nil || !p.HasUnconfirmedChange(now) || slices.Contains(u.Policies, p.Name) {
+			continue
+		}
+		former := *p
+		former.Retention = p.FormerRetention
+		formerPolicies, u.Policies = append(formerPolicies, former), append(u.Policies, p.Name)
+		changes = append(changes, fileChange{p.Shortened, RulesOf(m, t, formerPolicies...), false})
+	}
+	for _, f := range t.UnconfirmedChanges(now) {
+		former := t
+		former.Retention, former.RetentionFilters = f.Retention, f.Filters
+		before := RulesOf(m, former, formerPolicies...)
+		for id, rule := range before {
+			rule.General = max(rule.General, f.AtLeast) // which stands for several changes
+			before[id] = rule
+		}
+		changes, u.Own = append(changes, fileChange{f.Until, before, true}), true
+	}
+	if len(changes) > 0 {
+		u.Changed = time.UnixMilli(slices.MinFunc(changes, func(a, b fileChange) int { return cmp.Compare(a.date, b.date) }).date).UTC()
+	}
+	return changes, u
+}
+
+// Unconfirmed returns the effect of the unconfirmed changes of a tenant and its policies, or nil if they hide
+// nothing that is stored. If the count fails, the result comes with the error, and has no Report.
+func (r Reporter) Unconfirmed(ctx context.Context, t metasvc.Tenant, now time.Time) (*Unconfirmed, error) {
+	m, c := r.Map(), &count{Reporter: r, tenant: t}
+	changes, u := fileChanges(m, t, now.UnixMilli())
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	present := RulesOf(m, t)
+	hidden := make([]uint64, len(changes)) // since each change
+	for i, change := range changes {
+		hides, err := c.costs(ctx, reader.CostQuestion{ShownBy: change.before.visible, HiddenBy: present.visible})
+		if err != nil {
+			return &u, err
+		}
+		hidden[i] = hides.Total().Samples
+	}
+	if slices.Max(hidden) == 0 {
+		return nil, nil
+	}
+	first := int64(math.MaxInt64)
+	for i, change := range changes {
+		allByLater := change.own && i+1 < len(changes) && hidden[i+1] == hidden[i]
+		if hidden[i] > 0 && !allByLater {
+			first = min(first, change.date)
+		}
+	}
+	u.Changed = time.UnixMilli(first).UTC()
+	report, err := r.Report(ctx, t, changes[slices.Index(hidden, slices.Max(hidden))].before, present)
+	if err == nil {
+		u.Report = &report
+	}
+	return &u, err
+}
