@@ -144,9 +144,9 @@ func TestABadExportSaysWhatIsWrong(t *testing.T) {
 	} {
 		s.get(t, "/api/v1/"+path).refuses(t, http.StatusBadRequest, "bad_data", text)
 	}
-	for _, path := range []string{"export?match[]=up", "series?match[]=up", "query?query=up", "labels"} {
-		if got := s.do(t, http.MethodHead, "/api/v1/"+path, ""); got.code != http.StatusMethodNotAllowed {
-			t.Errorf("HEAD %s is answered %d, want 405", path, got.code)
+	for path, want := range map[string]int{"export?match[]=up": http.StatusMethodNotAllowed, "query?query=up": http.StatusOK, "labels": http.StatusOK} {
+		if got := s.do(t, http.MethodHead, "/api/v1/"+path, ""); got.code != want {
+			t.Errorf("HEAD %s is answered %d, want %d", path, got.code, want)
 		}
 	}
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.URL, "http://"))

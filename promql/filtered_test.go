@@ -86,6 +86,26 @@ func TestAMalformedContentTypeHidesNoMalformedFilter(t *testing.T) {
 	}
 }
 
-func TestTheCountsOfSeriesRejectAnotherTime(t *testing.T) {
-	serve(t).do(t, http.MethodGet, "/api/v1/status/tsdb?date=2026-01-01", "").refuses(t, http.StatusBadRequest, "bad_data", "current series")
+func TestParametersThatReleasesIgnoredGetAWarning(t *testing.T) {
+	s := serve(t)
+	for path, warning := range map[string]string{
+		"status/tsdb?date=2026-01-01":              "current series",
+		"query?query=up&panel=100%":                "malformed",
+		"query?query=up&a=1;b=2&extra_label=job=a": "malformed",
+		"labels?%": "malformed",
+	} {
+		got := s.do(t, http.MethodGet, "/api/v1/"+path, "")
+		require.Equal(t, http.StatusOK, got.code, path)
+		require.Contains(t, got.header.Get(promql.WarningHeader), warning, path)
+	}
+}
+
+func TestAMalformedParameterWidensNoRequest(t *testing.T) {
+	s := serve(t, withAdmin(&admin{}, true))
+	for _, path := range []string{
+		"query?query=up&extra_label=a=100%", "query?query=up&a=1;extra_label=a=b", "query?query=up&%65xtra_label=a=b;c",
+		"labels?match[]=up%", "labels?start=1;", "admin/tsdb/delete_series?match[]=up&panel=100%",
+	} {
+		s.do(t, http.MethodPost, "/api/v1/"+path, "").refuses(t, http.StatusBadRequest, "bad_data", "error parsing form values")
+	}
 }

@@ -376,7 +376,7 @@ func (s *server) do(t *testing.T, method, path, body string, header ...string) *
 		t.Fatal(err)
 	}
 	r := &reply{code: resp.StatusCode, header: resp.Header, body: string(text)}
-	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") && resp.Header.Get("Content-Encoding") == "" {
+	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") && resp.Header.Get("Content-Encoding") == "" && method != http.MethodHead {
 		if err := json.Unmarshal(text, r); err != nil {
 			t.Fatalf("%s %s: %v in %q", method, path, err, text)
 		}

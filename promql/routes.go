@@ -49,14 +49,14 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/search/metric_names", withBoundedBatches(lists(a.described(timed("/search/metric_names"))))},
 		{"GET POST", "/search/label_names", withBoundedBatches(lists(timed("/search/label_names")))},
 		{"GET POST", "/search/label_values", withBoundedBatches(lists(timed("/search/label_values")))},
-		{"GET HEAD", "/metadata", a.serveMetadata},
+		{"GET", "/metadata", a.serveMetadata},
 
-		{"GET HEAD POST", "/status/tsdb", withBareMatch(a.serveTSDBStatus)}, // a selector may be too long for an address
+		{"GET POST", "/status/tsdb", withBareMatch(a.serveTSDBStatus)}, // a selector may be too long for an address
 		{"GET POST", "/status/metrics", a.serveMetrics},
 		{"GET POST", "/status/metric", a.serveMetric},
 		{"GET POST", "/status/metric_names_stats", seriesfilter.Reject(a.serveNameStats)},
-		{"GET HEAD", "/status/buildinfo", a.serveBuildInfo},
-		{"GET HEAD", "/status/active_queries", seriesfilter.Reject(a.serveActiveQueries(false))},
+		{"GET", "/status/buildinfo", a.serveBuildInfo},
+		{"GET", "/status/active_queries", seriesfilter.Reject(a.serveActiveQueries(false))},
 		{"DELETE", "/status/active_queries/{id}", seriesfilter.Reject(a.serveCancelQuery(false))},
 		{"GET", "/status/flags", a.serveFlags},
 		{"GET", "/features", a.serveFeatures(registry)},
@@ -93,14 +93,15 @@ func (a *API) mount(routes []route) *http.ServeMux {
 			r.serve = a.rejectConfined(r.serve)
 		}
 		serve := a.endpoint(endpointName(r.path), withTenant, r.serve)
-		if strings.HasPrefix(r.path, "/export") { // before the endpoint reads the consistency
+		isExport := strings.HasPrefix(r.path, "/export")
+		if isExport { // before the endpoint reads the consistency
 			serve = a.wholeExport(serve)
 		}
 		for _, prefix := range Prefixes() {
 			for method := range strings.FieldsSeq(r.methods) {
 				mux.HandleFunc(method+" "+prefix+r.path, serve)
 			}
-			if strings.Contains(r.methods, "GET") && !strings.Contains(r.methods, "HEAD") {
+			if isExport {
 				// The pattern of GET would take it, read everything and send nothing.
 				mux.HandleFunc("HEAD "+prefix+r.path, func(w http.ResponseWriter, _ *http.Request) {
 					w.Header().Set("Allow", strings.ReplaceAll(r.methods, " ", ", "))
@@ -160,6 +161,9 @@ func (a *API) newHandler(registry features.Collector) http.Handler {
 		if crossOrigin && r.Method == http.MethodOptions {
 			preflight(w, &plain)
 			return
+		}
+		if dropMalformed(&plain) {
+			w.Header().Add(WarningHeader, "malformed parameters of the URL are ignored")
 		}
 		mux.ServeHTTP(w, &plain)
 	}))

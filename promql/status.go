@@ -64,8 +64,7 @@ func (a *API) serveTSDBStatus(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.FormValue("date")+r.FormValue("start")+r.FormValue("end") != "" { // VictoriaMetrics counts another day then
-		a.refuse(w, quorate.Errorf(quorate.Invalid, "date, start and end cannot be obeyed: this endpoint counts the current series"))
-		return
+		w.Header().Add(WarningHeader, "date, start and end are ignored: this endpoint counts the current series")
 	}
 	if r.Form.Has("match[]") || r.Form.Has("by") || len(filterOf(r.Context())) > 0 {
 		a.serveSeriesCount(w, r, limit)
