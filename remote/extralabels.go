@@ -19,6 +19,8 @@ type extraLabels struct {
 	pairs []labelPair
 	// key changes the key of each series, whose bytes do not have these labels. It is zero without them.
 	key wire.SeriesKey
+	// warning names a parameter that was ignored.
+	warning string
 }
 
 // extraLabelsOf reads the query of a URL. Other parameters are ignored, even malformed ones.
@@ -30,8 +32,14 @@ func (h *hasher) extraLabelsOf(rawQuery string) (e extraLabels, _ error) {
 	if err != nil && strings.Contains(rawQuery, "extra_label") {
 		return e, quorate.Errorf(quorate.Invalid, "the URL has extra_label, and its parameters cannot be read: %w", err)
 	}
+	given := len(query["extra_label"])
+	query["extra_label"] = slices.DeleteFunc(query["extra_label"], func(text string) bool { return text == "" })
 	extra, err := writepath.ExtraLabels(query)
-	return h.extraLabels(extra), err
+	e = h.extraLabels(extra)
+	if len(query["extra_label"]) < given { // releases take such a URL, and a sender drops what gets a 400
+		e.warning = "an empty extra_label is ignored"
+	}
+	return e, err
 }
 
 func (h *hasher) extraLabels(extra []labels.Label) (e extraLabels) {

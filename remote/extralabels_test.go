@@ -53,7 +53,11 @@ func TestExtraLabelsAreSetInEverySeriesOrRejected(t *testing.T) {
 			require.Equal(t, http.StatusNoContent, post(withQuery(h, query), contentType, body).Code, query)
 			require.Equal(t, want, a.last, query)
 		}
-		for _, query := range []string{"extra_label=site", "extra_label=", "extra_label=__name__=x", "extra_label=a=b;c", "extra_labels=a=b", "extra_label[]=a=b"} {
+		empty := post(withQuery(h, "extra_label=&extra_label=site=north"), contentType, body)
+		require.Equal(t, http.StatusNoContent, empty.Code)
+		require.Contains(t, empty.Header().Get(headerWarning), "empty extra_label")
+		require.Equal(t, canonical("__name__", "m", "site", "north"), a.last)
+		for _, query := range []string{"extra_label=site", "extra_label=__name__=x", "extra_label=a=b;c", "extra_labels=a=b", "extra_label[]=a=b"} {
 			w := post(withQuery(h, query), contentType, body)
 			require.Equal(t, http.StatusBadRequest, w.Code, query)
 			require.Contains(t, w.Body.String(), "extra_label")

@@ -270,7 +270,7 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if merged != "" && q.tally.Of(ledger.Conflict).Samples > 0 {
 		err = fmt.Errorf("%w; %s", err, merged)
 	}
-	warning := cmp.Or(q.warning, merged, lost, warn(result, &q.refusals))
+	warning := cmp.Or(q.warning, merged, lost, warn(result, &q.refusals), q.extra.warning)
 	return outcome{version: q.version, result: result, err: err, refused: refused, warning: warning}
 }
 

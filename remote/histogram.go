@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -44,13 +43,10 @@ func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	return nil
 }
 
-// errZeroThreshold is for a histogram that Prometheus finds valid, but would add to another for ever.
-var errZeroThreshold = errors.New("the zero threshold must not be NaN")
-
 // appendHistogram validates a histogram and appends its encoding.
 func appendHistogram(dst []byte, p *writev2.Histogram) ([]byte, error) {
-	if math.IsNaN(p.ZeroThreshold) {
-		return dst, errZeroThreshold
+	if math.IsNaN(p.ZeroThreshold) { // Prometheus finds it valid, but would add it to another for ever
+		p.ZeroThreshold = 0
 	}
 	if p.IsFloatHistogram() {
 		h := p.ToFloatHistogram()

@@ -9,11 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAZeroThresholdOfNaNIsRefused(t *testing.T) {
+func TestAZeroThresholdOfNaNIsStoredAsZero(t *testing.T) {
 	h := &histogram.Histogram{ZeroThreshold: math.NaN()}
 	for _, p := range []writev2.Histogram{writev2.FromIntHistogram(0, 1, h), writev2.FromFloatHistogram(0, 1, h.ToFloat(nil))} {
-		_, err := appendHistogram(nil, &p)
-		require.ErrorIs(t, err, errZeroThreshold)
+		zero := p
+		zero.ZeroThreshold = 0
+		want, err := appendHistogram(nil, &zero)
+		require.NoError(t, err)
+		got, err := appendHistogram(nil, &p)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
 	}
 }
 

@@ -90,18 +90,24 @@ func refExemplarLabels(labels []nameValue) (canonical string, ok bool) {
 
 func refHistogram(h *histogram.Histogram, fh *histogram.FloatHistogram) (encoded string, ok bool) {
 	if h != nil {
+		if math.IsNaN(h.ZeroThreshold) {
+			h.ZeroThreshold = 0
+		}
 		if h.CounterResetHint > 3 {
 			h.CounterResetHint = 0
 		}
-		if h.Schema > 8 && h.Schema <= 52 && h.ReduceResolution(8) != nil || h.Validate() != nil || math.IsNaN(h.ZeroThreshold) {
+		if h.Schema > 8 && h.Schema <= 52 && h.ReduceResolution(8) != nil || h.Validate() != nil {
 			return "", false
 		}
 		return string(wire.AppendHistogram(nil, h)), true
 	}
+	if math.IsNaN(fh.ZeroThreshold) {
+		fh.ZeroThreshold = 0
+	}
 	if fh.CounterResetHint > 3 {
 		fh.CounterResetHint = 0
 	}
-	if fh.Schema > 8 && fh.Schema <= 52 && fh.ReduceResolution(8) != nil || fh.Validate() != nil || math.IsNaN(fh.ZeroThreshold) {
+	if fh.Schema > 8 && fh.Schema <= 52 && fh.ReduceResolution(8) != nil || fh.Validate() != nil {
 		return "", false
 	}
 	return string(wire.AppendFloatHistogram(nil, fh)), true
