@@ -37,12 +37,12 @@ rejects retension=1y retension
 rejects retention=12 retention
 rejects retention=6m retention # minutes, not months
 rejects tenantsFile.tenants.acme.retention=6m 'not months'
-rejects tenantsFile.policies.long.retention=1y6m 'not months'
-rejects tenantsFile.overrides.acme.compactor_blocks_retention_period=90s 'not days'
+rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:90s' 'not days'
 rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:6m' 'not months'
 rejects 'tenantsFile.tenants.acme.retention_filters[0]=up:12' retention_filters
 rejects 'tenantsFile.tenants.acme.retention_filters[0]=slo:burn_rate:30d' retention_filters
 rejects tenantsFile.tenants.acme.retention_filters=up:1y retention_filters
+helm template quorate "$chart" --set=tenantsFile.policies.long.retention=1y6m,tenantsFile.overrides.acme.compactor_blocks_retention_period=90s >/dev/null # as in 0.4.0
 for confirmed in 0h6m 360s 1440m 2160h0m0s 0s 90d; do
 	helm template quorate "$chart" --set=tenantsFile.tenants.acme.retention=$confirmed --set="tenantsFile.tenants.acme.retention_filters[0]=errors:$confirmed" >/dev/null
 done

@@ -57,10 +57,11 @@
   {{- end }}
 {{- end }}
 
-{{- /* The rule of DoubtRetention in internal/config. The schema admits no such value for retention. */}}
+{{- /* The rule of DoubtRetention in internal/config. The schema admits no such value for retention.
+Outside filters, released charts accept all but plain minutes. The server shortens no retention by those. */}}
 {{- $retentions := list }}
 {{- range toYaml .Values.tenantsFile | splitList "\n" }}
-  {{- if regexMatch "^(compactor_blocks_)?retention(_period)?:" (regexReplaceAll "[ \"']" . "") }}
+  {{- if regexMatch "^(compactor_blocks_)?retention(_period)?:[0-9]+m$" (regexReplaceAll "[ \"']" . "") }}
     {{- $retentions = append $retentions (trim .) }}
   {{- end }}
 {{- end }}
