@@ -60,7 +60,6 @@ func TestANodeSaysWhichValueWouldBeValid(t *testing.T) {
 		"nodes drain x":                        `"x"; quorate ctl nodes list shows the names`,
 		"recover --lost=x":                     "ctl nodes list",
 		"recover --set=x":                      "such as 12",
-		"sets list --bucket=x":                 `bucket is "x", not a number such as 12`,
 		"sets describe 999":                    "ctl sets list",
 		"sets remove 1 999":                    "ctl sets list",
 		"sets repair 1 999":                    "@node-1",

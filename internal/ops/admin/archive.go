@@ -187,7 +187,7 @@ func (a *archiveAPI) checkArchive(r *http.Request) (any, error) {
 }
 
 // qualified warns that a claim about the newest point is only about what the cluster has.
-func (a *archiveAPI) qualified(ctx context.Context, claim any) any {
+func (a *archiveAPI) qualified(ctx context.Context, claim any) warned {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	_ = a.client.ConfirmMap(ctx) // without a leader, there is no claim either
@@ -230,14 +230,15 @@ func (a *archiveAPI) createBackup(r *http.Request) (any, error) {
 		if keep, err = config.ParseDuration(text); err != nil || keep < 0 {
 			return nil, quorate.Errorf(quorate.Invalid, "keep %q is not a duration such as 90d", text)
 		}
-		if err := config.DoubtRetention(text); err != nil {
-			return nil, quorate.Errorf(quorate.Invalid, "keep %w", err)
-		}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	ref, err := a.backups.Create(ctx, r.FormValue("name"), keep)
-	return a.qualified(ctx, PointOf(ref)), err
+	answer := a.qualified(ctx, PointOf(ref))
+	if doubt := config.DoubtRetention(r.FormValue("keep")); doubt != nil { // a short-lived backup is better than none
+		answer.warnings = append(answer.warnings, "keep "+doubt.Error())
+	}
+	return answer, err
 }
 
 func (a *archiveAPI) removeBackup(r *http.Request) (any, error) {

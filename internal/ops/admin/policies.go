@@ -139,15 +139,17 @@ func (a *policyAPI) alterPolicy(r *http.Request) (any, error) {
 	}
 	var shortening registry.Shortening
 	if before := a.client.Map().PolicyNamed(name); before != nil { // AlterPolicy reports a missing one
-		if err := rejectDoubtful(r, retention, before.Retention); err != nil {
-			return nil, fmt.Errorf("policy %q: %w", name, err)
-		}
 		shortening = a.tenancy.PolicyShortening(before.ID, before.Retention, retention, a.now())
+	}
+	warnings, err := checkDoubtful(r, shortening)
+	if err != nil {
+		return nil, fmt.Errorf("policy %q: %w", name, err)
 	}
 	if err := a.tenancy.AlterPolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}
-	m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Policies[name] != nil })
+	m := a.client.Map()
+	warnings = append(warnings, a.tenantsFile.kept(func(f registry.File) bool { return f.Policies[name] != nil })...)
 	if effect := shortening.String(); effect != "" {
 		warnings = append(warnings, effect)
 	}
@@ -168,13 +170,14 @@ func (a *policyAPI) createPolicy(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := registry.DoubtNewPolicy(base.PolicySpec, policyValues(r)); err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "policy %q: the retention %w", name, err)
+	var warnings []string
+	if doubt := registry.DoubtNewPolicy(base.PolicySpec, policyValues(r)); doubt != nil { // it has no samples to lose
+		warnings = []string{"the retention " + doubt.Error()}
 	}
 	if err := a.tenancy.CreatePolicy(r.Context(), name, policyValues(r)); err != nil {
 		return nil, err
 	}
-	return a.listPolicy(a.client.Map().PolicyNamed(name)), nil
+	return warned{a.listPolicy(a.client.Map().PolicyNamed(name)), warnings}, nil
 }
 
 func (a *policyAPI) reopenPolicy(r *http.Request) (any, error) {

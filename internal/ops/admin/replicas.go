@@ -220,15 +220,16 @@ func (a *setAPI) replicas(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	var warnings []string
 	broken, err := strconv.ParseBool(cmp.Or(r.FormValue("broken"), "false"))
 	if err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "broken %q is neither true nor false", r.FormValue("broken"))
+		warnings = []string{"all replicas are listed, because broken is neither true nor false"}
 	}
 	list := a.cluster.gatherReplicas(r.Context(), set, func(s *metasvc.ReplicaSet) bool { return node == (quorate.NodeID{}) || isOn(s, node) })
 	list = slices.DeleteFunc(list, func(l Replica) bool {
 		return node != (quorate.NodeID{}) && l.on != node || broken && l.Broken == ""
 	})
-	return append([]Replica{}, list...), nil
+	return warned{append([]Replica{}, list...), warnings}, nil
 }
 
 // isOn reports whether a node has, will have or had a replica of a set.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/tenant/registry"
 )
 
 // parseRetention reads the parameter retention. It returns 0 if there is none.
@@ -24,11 +25,15 @@ func parseRetention(r *http.Request) (time.Duration, error) {
 	return retention, nil
 }
 
-// rejectDoubtful rejects the parameter retention if it probably has the wrong unit. A request may
-// repeat the retention in force.
-func rejectDoubtful(r *http.Request, retention, inForce time.Duration) error {
-	if doubt := config.DoubtRetention(r.FormValue("retention")); doubt != nil && retention != inForce {
-		return quorate.Errorf(quorate.Invalid, "the retention %w", doubt)
+// checkDoubtful rejects the parameter retention if it probably has the wrong unit and is shorter than
+// the one in force. One that deletes nothing gets a warning.
+func checkDoubtful(r *http.Request, shortening registry.Shortening) (warnings []string, err error) {
+	doubt := config.DoubtRetention(r.FormValue("retention"))
+	switch {
+	case doubt == nil:
+		return nil, nil
+	case shortening.From != 0:
+		return nil, quorate.Errorf(quorate.Invalid, "the retention %w", doubt)
 	}
-	return nil
+	return []string{"the retention " + doubt.Error()}, nil
 }

@@ -27,15 +27,29 @@ func TestARetentionIsRejectedIfDoubtfulAndSaysWhatItDeletes(t *testing.T) {
 		{"POST tenants/retention?tenant=anonymous&retention=5d", http.StatusOK, oneDay},
 		{"POST tenants/retention?tenant=anonymous&retention=0h6m", http.StatusOK, `"retention":"6m"`},
 		{"POST tenants/retention?tenant=anonymous&retention=6m", http.StatusOK, `"retention":"6m"`},
-		{"POST policies/create?policy=p&retention=1y6m", http.StatusBadRequest, "not months"},
 		{"POST policies/create?policy=p&retention=50m&span=30m&late_window=1m&shards=1", http.StatusOK, `"retention":"50m"`},
 		{"POST policies/alter?policy=p&retention=40m", http.StatusBadRequest, "not months"},
 		{"POST policies/alter?policy=p&retention=0h40m", http.StatusOK, "from 50m to 40m deletes"},
-		{"POST backups/create?name=b&keep=6m", http.StatusBadRequest, "not months"},
+		{"POST policies/alter?policy=p&retention=45m", http.StatusOK, "not months"},
+		{"POST policies/create?policy=q&retention=1y6m", http.StatusOK, "not months"},
+		{"POST tenants/retention?tenant=anonymous&retention=90m", http.StatusOK, "not months"},
 	} {
 		method, path, _ := strings.Cut(step.request, " ")
 		status, text := n.RequestAdmin(t, method, "/api/v1/admin/"+path, nil)
 		require.Equal(t, step.status, status, "%s: %s", step.request, text)
 		require.Contains(t, text, step.says, step.request)
 	}
+}
+
+func TestABackupIsMadeWithADoubtfulKeep(t *testing.T) {
+	t.Parallel()
+	settings := testserver.Settings(t.TempDir())
+	settings.Archive.URL = "file://" + t.TempDir()
+	n := startNode(t, settings, testserver.Now)
+	status, text := testserver.Retry(t, "a backup", func() (int, string) {
+		return n.RequestAdmin(t, http.MethodPost, "/api/v1/admin/backups/create?name=b&keep=90m", nil)
+	})
+	require.Equal(t, http.StatusOK, status, text)
+	require.Contains(t, text, `"backup":"b"`)
+	require.Contains(t, text, "keep 90m counts minutes")
 }

@@ -77,7 +77,7 @@ func (a *setAPI) clusterSets(r *http.Request) (any, error) {
 	}
 	bucket := r.FormValue("bucket")
 	if _, err := parseNumber[quorate.BucketID](r, "bucket"); bucket != "" && err != nil {
-		return nil, err
+		return warned{[]Set{}, []string{err.Error()}}, nil //nolint:nilerr // releases answer that no set matches
 	}
 	var wanted func(*metasvc.ReplicaSet) bool
 	if bucket != "" || node != (quorate.NodeID{}) {

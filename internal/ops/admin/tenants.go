@@ -204,11 +204,13 @@ func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := rejectDoubtful(r, retention, tenant.Retention); err != nil {
+	shortening := a.tenancy.TenantShortening(tenant, retention, a.now())
+	warnings, err := checkDoubtful(r, shortening)
+	if err != nil {
 		return nil, err
 	}
-	warnings := a.tenantsFile.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })
-	if effect := a.tenancy.TenantShortening(tenant, retention, a.now()).String(); effect != "" {
+	warnings = append(warnings, a.tenantsFile.keptOf(tenant, func(t registry.Tenant) bool { return t.Retention != "" })...)
+	if effect := shortening.String(); effect != "" {
 		warnings = append(warnings, effect)
 	}
 	if err := a.client.SetTenantRetention(r.Context(), tenant.ID, retention); err != nil {
