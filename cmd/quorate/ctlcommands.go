@@ -255,7 +255,7 @@ func (c *ctlSetsRemove) run(ctx context.Context, p process) error {
 type ctlSetsMove struct {
 	setArgument
 	Replica string `arg:"" placeholder:"REPLICA" help:"The number of the replica to move."`
-	Node    string `arg:"" placeholder:"NODE" help:"The node to move it to."`
+	Node    string `arg:"" nonempty:"" placeholder:"NODE" help:"The node to move it to."` // without it, the replica is only removed
 }
 
 func (c *ctlSetsMove) run(ctx context.Context, p process) error {

@@ -138,7 +138,7 @@ func (c *ctlMetaDump) encoded(ctx context.Context, p process) ([]byte, error) {
 
 type ctlMetaRestore struct {
 	adminFlags
-	File    string `arg:"" optional:"" nonempty:"" placeholder:"FILE" help:"The dump to restore (default: the newest metadata in the data directory)."`
+	File    string `arg:"" optional:"" placeholder:"FILE" help:"The dump to restore (default: the newest metadata in the data directory)."`
 	Dir     string `name:"data.dir" required:"" placeholder:"DIR" help:"The data directory of the node that will have the metadata. No server may be using it; it may be empty."`
 	Cluster string `name:"cluster" required:"" placeholder:"ID" help:"The ID of the cluster, as shown by ctl meta show and in the logs."`
 	Name    string `name:"node.name" placeholder:"NAME" help:"The node's name, if the directory is empty."`

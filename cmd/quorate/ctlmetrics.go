@@ -64,7 +64,7 @@ func (c *ctlMetricsList) run(ctx context.Context, p process) error {
 // metricArgument is the argument for a metric.
 type metricArgument struct {
 	adminFlags
-	Metric string `arg:"" placeholder:"METRIC" help:"The metric's name."`
+	Metric string `arg:"" nonempty:"" placeholder:"METRIC" help:"The metric's name."`
 	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"Its tenant, if multi-tenancy is on."`
 }
 

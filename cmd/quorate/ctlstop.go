@@ -28,7 +28,7 @@ var errUnreplicated = errors.New("waiting does not help")
 
 type ctlNodesOkToStop struct {
 	adminFlags
-	Node    string        `arg:"" optional:"" nonempty:"" placeholder:"NODE" help:"The node's name (default: the node at --url)."`
+	Node    string        `arg:"" optional:"" placeholder:"NODE" help:"The node's name (default: the node at --url)."`
 	Wait    bool          `name:"wait" help:"Ask until the answer is yes, and reserve the stop for a minute."`
 	Timeout time.Duration `name:"timeout" default:"10m" placeholder:"DURATION" help:"With --wait, do not ask again after this time (default ${default})."`
 	Delay   time.Duration `name:"delay" placeholder:"DURATION" help:"Pause before the first question, so that a load balancer can drop the node."`

@@ -86,7 +86,7 @@ func (c *ctlTenantsDescribe) run(ctx context.Context, p process) error {
 
 type ctlTenantsCreate struct {
 	tenantArgument
-	Policy string `name:"policy" nonempty:"" default:"default" placeholder:"NAME" help:"The policy for its samples (default ${default})."`
+	Policy string `name:"policy" default:"default" placeholder:"NAME" help:"The policy for its samples (default ${default})."`
 }
 
 func (c *ctlTenantsCreate) run(ctx context.Context, p process) error {

@@ -30,8 +30,8 @@ type ctlTokensCreate struct {
 	Tenant      []string `name:"tenant" placeholder:"TENANT,..." help:"The tenants for which the token is valid. May be given several times."`
 	AllTenants  bool     `name:"all-tenants" help:"Make the token valid for all tenants, also for those that are created later."`
 	Selector    []string `name:"selector" sep:"none" placeholder:"SELECTOR" help:"Let the token read and write only the series that match, such as '{namespace=\"shop\"}'. If given several times, a series must match one."`
-	Expires     string   `name:"expires" nonempty:"" placeholder:"DURATION" help:"How long the token is valid, such as 90d (default: until it is revoked)."`
-	Certificate string   `name:"certificate" nonempty:"" placeholder:"NAME" help:"Let the client certificate with this common name, DNS name or URI stand for the token instead of a secret."`
+	Expires     string   `name:"expires" placeholder:"DURATION" help:"How long the token is valid, such as 90d (default: until it is revoked)."`
+	Certificate string   `name:"certificate" placeholder:"NAME" help:"Let the client certificate with this common name, DNS name or URI stand for the token instead of a secret."`
 }
 
 func (c *ctlTokensCreate) run(ctx context.Context, p process) error {

@@ -2,28 +2,53 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
 )
 
-// rejectEmpty rejects an empty value for a flag or argument with the tag nonempty. The tag marks
-// those whose absence opens or deletes more: --config.file=$FILE must not start a server without
-// authentication because the variable is empty.
-// A text in the tag limits it to one of the commands that share the flag.
-//
-// It also rejects an empty required argument of ctl: "sets move" without its node would only remove a replica.
-func rejectEmpty(parsed *kong.Context) error {
+// emptyValues returns the flags and arguments that were given as empty texts, as by an empty variable in a script.
+func emptyValues(parsed *kong.Context) (empty []*kong.Value) {
 	for _, element := range parsed.Path {
 		value := element.Positional
-		if value != nil && value.Required && value.Target.IsZero() && strings.HasPrefix(parsed.Command(), "ctl ") {
-			return usageError{fmt.Errorf("%s is empty", value.ShortSummary())}
-		}
 		if element.Flag != nil {
 			value = element.Flag.Value
 		}
-		if value != nil && value.Tag.Has("nonempty") && strings.Contains(parsed.Command(), value.Tag.Get("nonempty")) && value.Target.IsZero() {
-			return usageError{fmt.Errorf("%s is empty; give it a value, or leave it out", value.ShortSummary())}
+		if value != nil && value.Target.Kind() == reflect.String && value.Target.IsZero() {
+			empty = append(empty, value)
+		}
+	}
+	return empty
+}
+
+// rejectEmpty rejects an empty value for a flag or argument with the tag nonempty. A text in the tag
+// limits it to one of the commands that share the value.
+//
+// Scripts rely on what a release has accepted. So a released value gets the tag only if its absence
+// opens access or deletes samples: --config.file=$FILE must not start a server without authentication.
+func rejectEmpty(parsed *kong.Context) error {
+	for _, value := range emptyValues(parsed) {
+		if !value.Tag.Has("nonempty") || !strings.Contains(parsed.Command(), value.Tag.Get("nonempty")) {
+			continue
+		}
+		if value.Required {
+			return usageError{fmt.Errorf("%s is empty", value.ShortSummary())}
+		}
+		return usageError{fmt.Errorf("%s is empty; give it a value, or leave it out", value.ShortSummary())}
+	}
+	return nil
+}
+
+// warnOfEmpty names the empty values of a command of ctl. Other commands give some of them a meaning.
+func warnOfEmpty(w io.Writer, parsed *kong.Context) error {
+	if !strings.HasPrefix(parsed.Command(), "ctl ") {
+		return nil
+	}
+	for _, value := range emptyValues(parsed) {
+		if _, err := fmt.Fprintf(w, "warning: %s is empty, and counts as not given\n", value.ShortSummary()); err != nil {
+			return err
 		}
 	}
 	return nil
