@@ -10,6 +10,7 @@
 //	routes.txt         HTTP routes: status and JSON fields of each answer
 //	commands.txt       the help of every command; tested in cmd/quorate
 //	settings.txt       every setting with values that it took; tested in internal/config
+//	manual.txt         the files and command lines in its manual; tested in cmd/quorate
 //
 // From format 4 on, the data have limits, aliases, a deleted tenant, tokens, an HA
 // election, rules and a forwarder. From format 7 on, the stopped node has an archive
@@ -27,6 +28,12 @@
 // and then tests today's code with it. It takes a few minutes and must not run
 // within ten minutes of midnight UTC. Afterwards, run the tests a few times, and delete
 // from routes.txt the fields that only a passing state has.
+//
+// manual.txt needs no binary, and some releases have only that file. It is extracted from the commit by
+//
+//	go test ./cmd/quorate -run ReleasedManuals -record-manual v1.2.3
+//
+// If an example names a file that its reader would have, add that to enterReadersDirectory there.
 //
 // Do not record a version again to make a test pass: users have its data and
 // programs. Only the answer of a PromQL function may change, when it changes in
