@@ -199,6 +199,7 @@ func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
 	}
 	var changes []limits.Override
+	var misread []string
 	for _, text := range r.Form["limit"] {
 		name, value, found := strings.Cut(text, "=")
 		if !found {
@@ -212,6 +213,9 @@ func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 			return nil, err
 		}
 		changes = append(changes, o)
+		if warning := limits.MisreadingOfText(o, value); warning != "" {
+			misread = append(misread, warning)
+		}
 	}
 	if len(changes) == 0 {
 		return nil, quorate.Errorf(quorate.Invalid, "no limit is given, as in limit=ingestion_rate=100000")
@@ -223,7 +227,8 @@ func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 	if err := a.tenancy.SetLimits(r.Context(), name, changes, false); err != nil {
 		return nil, err
 	}
-	return a.tenantLimits(r)
+	list, err := a.tenantLimits(r)
+	return withWarnings(list, misread), err
 }
 
 // tenantsFile returns the path of the file in whose state the tenants are kept, or "".

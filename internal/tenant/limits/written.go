@@ -32,13 +32,11 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 	}
 	switch field.(type) {
 	case *int, *float64:
-		value, err = numberOf(value, node.Value)
-	case *[]*relabel.Config:
-		value, err = verbatim{node}, cmp.Or(checkRuleKeys(node), checkTexts(node, false))
+		value = numberOf(value, node.Value)
 	case *LabelSets, *BlockedQueries:
 		value, err = verbatim{node}, checkTexts(node, false)
-	case *string, *[]string:
-		value, err = verbatim{node}, checkTexts(node, true)
+	case *[]*relabel.Config, *string, *[]string:
+		value = verbatim{node}
 	}
 	if err != nil {
 		return "", err
@@ -51,21 +49,46 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 }
 
 // numberOf returns the number that a value means. Templates often put it into quotes.
-func numberOf(value any, written string) (any, error) {
+func numberOf(value any, written string) any {
 	if _, isText := value.(string); isText {
-		number, err := strconv.ParseFloat(written, 64)
-		if err != nil {
-			return value, nil //nolint:nilerr // set says what the limit needs
+		if number, err := strconv.ParseFloat(written, 64); err == nil { // or else set says what the limit needs
+			return number
 		}
-		value = number
 	}
-	if ambiguousNumber.MatchString(written) {
-		return nil, fmt.Errorf("%s would be read as %v: write it without leading zeros, separators of thousands and zeros after the point", written, value)
-	}
-	return value, nil
+	return value
 }
 
-// checkTexts refuses texts without quotes that would match nothing by mistake. names means that
+// Misreading says why the value of a limit is hardly meant as it is read, or returns "". Encode must
+// have accepted the value. It is no error, because 0.2.0 accepted it too.
+func Misreading(o Override, written *yaml.Node) string {
+	var err error
+	written = yamlfile.Resolve(written)
+	switch find(o.Name).field(new(Limits)).(type) {
+	case *int, *float64:
+		if ambiguousNumber.MatchString(written.Value) {
+			err = fmt.Errorf("%s is read as %s: write it without leading zeros, separators of thousands and zeros after the point", written.Value, o.Value)
+		}
+	case *[]*relabel.Config:
+		err = cmp.Or(checkRuleKeys(written), checkTexts(written, false))
+	case *string, *[]string:
+		err = checkTexts(written, true)
+	}
+	if err == nil {
+		return ""
+	}
+	return o.Name + ": " + err.Error()
+}
+
+// MisreadingOfText is Misreading for a value that Parse has accepted.
+func MisreadingOfText(o Override, written string) string {
+	var document yaml.Node
+	if yaml.Unmarshal([]byte(written), &document) != nil || len(document.Content) == 0 {
+		return ""
+	}
+	return Misreading(o, document.Content[0])
+}
+
+// checkTexts finds texts without quotes that would match nothing by mistake. names means that
 // they are names of labels.
 func checkTexts(node *yaml.Node, names bool) error {
 	node = yamlfile.Resolve(node)
@@ -114,7 +137,7 @@ func (v verbatim) MarshalJSON() ([]byte, error) {
 	return json.Marshal(value)
 }
 
-// checkRuleKeys refuses keys that relabelling would ignore. A rule with sourceLabels for
+// checkRuleKeys finds keys that relabelling ignores. A rule with sourceLabels for
 // source_labels may drop every series.
 func checkRuleKeys(rules *yaml.Node) error {
 	var known []string

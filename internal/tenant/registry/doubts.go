@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Doubts lists the retentions of a file that probably have the wrong unit.
+// Doubts lists the retentions of a file that probably have the wrong unit, and its misread limits.
 func (f File) Doubts() (doubts []string) {
+	doubts = slices.Clone(f.misread)
 	for name, values := range f.Policies {
 		if err := DoubtNewPolicy(metasvc.DefaultPolicy(), values); err != nil {
 			doubts = append(doubts, fmt.Sprintf("policies.%s: the retention %v", name, err))

@@ -34,6 +34,8 @@ type File struct {
 	Tenants  map[string]Tenant
 	// Ignored are the names of Mimir's limits that have no effect here.
 	Ignored []string
+	// misread are the warnings about limits that are hardly meant as they are read.
+	misread []string
 }
 
 // String returns the text by which nodes compare their files. Unless the file is complete, it must be that
@@ -132,7 +134,7 @@ func ParseFile(name string, content []byte) (File, error) {
 	if len(p.errs) > 0 {
 		return File{}, quorate.Errorf(quorate.Invalid, "%w", errors.Join(p.errs...))
 	}
-	f.Ignored = slices.Sorted(maps.Keys(p.ignored))
+	f.Ignored, f.misread = slices.Sorted(maps.Keys(p.ignored)), p.misread
 	return f, nil
 }
 
@@ -181,6 +183,11 @@ func (p *parser) ofOverrides(at string, node *yaml.Node, name string) (t Tenant)
 	for _, key := range []string{"policy", "retention", "retention_filters"} {
 		if value, set := values[key]; set {
 			p.fail(&value, at+"."+key, errors.New("is a key of the section tenants, not of overrides"))
+		}
+	}
+	for _, name := range []string{"blocked_queries", "limits_per_label_set"} { // up to 0.4.0, any value was ignored here
+		if list, set := values[name]; set {
+			values[name] = p.validEntries(at, name, &list)
 		}
 	}
 	t.Limits = p.limits(at, values, limits.MayBeOfMimir)

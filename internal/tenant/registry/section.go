@@ -24,6 +24,14 @@ type parser struct {
 	errs []error
 	// ignored are the names of Mimir's limits that have no effect here.
 	ignored map[string]bool
+	// misread are the warnings about values that are hardly meant as they are read.
+	misread []string
+}
+
+func (p *parser) warn(at, warning string) {
+	if warning != "" && len(p.misread) < maxErrors {
+		p.misread = append(p.misread, at+": "+warning)
+	}
 }
 
 func (p *parser) fail(node *yaml.Node, at string, err error) {
@@ -116,9 +124,32 @@ func (p *parser) limits(at string, values map[string]yaml.Node, foreign func(nam
 			p.fail(node, at, err)
 		case o.Value != "":
 			list = append(list, o)
+			p.warn(at, limits.Misreading(o, node))
 		}
 	}
 	return list
+}
+
+// validEntries returns a limit that is a list without its invalid entries, and warns of those. It
+// returns an empty list if the rest is invalid as a whole.
+func (p *parser) validEntries(at, name string, list *yaml.Node) yaml.Node {
+	isValid := func(value *yaml.Node, which string) bool {
+		_, err := limits.Encode(name, value)
+		if err != nil {
+			p.warn(at, fmt.Sprintf("the %s on line %d is ignored: %v", which, value.Line, err))
+		}
+		return err == nil
+	}
+	valid := *yamlfile.Resolve(list)
+	if valid.Kind == yaml.SequenceNode {
+		valid.Content = slices.DeleteFunc(slices.Clone(valid.Content), func(entry *yaml.Node) bool {
+			return !isValid(&yaml.Node{Kind: yaml.SequenceNode, Line: entry.Line, Content: []*yaml.Node{entry}}, "entry")
+		})
+	}
+	if !isValid(&valid, "list") {
+		return yaml.Node{Kind: yaml.SequenceNode}
+	}
+	return valid
 }
 
 // ignore notes a limit without effect. It refuses a section with limits, which is rather a tenant
