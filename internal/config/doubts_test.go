@@ -23,3 +23,10 @@ func TestAValueThatIsHardlyMeantIsReadWithADoubt(t *testing.T) {
 	_, err := Load(write(t, "buckets:\n  retention: ${R}"))
 	require.ErrorContains(t, err, "without --config.expand-env")
 }
+
+func TestARepeatedOptionOfAStoreGetsAWarning(t *testing.T) {
+	c, err := Load("", Override{"--archive.options-file", "archive.options_file", write(t, "region: a\nregion: b")})
+	require.NoError(t, err)
+	require.Len(t, c.Doubts(), 1)
+	require.Contains(t, c.Doubts()[0], "sets a field twice")
+}

@@ -53,6 +53,7 @@ func LoadExpanded(path string, env Environment, overrides ...Override) (Config, 
 	l.checkEmptyVariables()
 	l.defaultAccess()
 	l.checkRetentions()
+	l.noteRepeatedOptions()
 	l.checkTogether()
 	if len(l.errs) > 0 {
 		for _, doubt := range l.config.Doubts() { // it may be the cause

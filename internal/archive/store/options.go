@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v2" // as Thanos' types expect
@@ -58,11 +59,26 @@ func readOptions[C any](file, kind string, config *C) error {
 	return nil
 }
 
-// decodeStrictly rejects unknown and repeated fields, and further documents. Its errors have no values.
+// RepeatsOption reports whether an options file sets a field twice. The last value counts, as in 0.3.0.
+func RepeatsOption(file string) bool {
+	text, err := os.ReadFile(file)
+	return err == nil && onlyRepeats(yaml.UnmarshalStrict(text, new(map[string]any)))
+}
+
+// onlyRepeats reports whether all that strict decoding has found are repeated fields.
+func onlyRepeats(err error) bool {
+	faults, ok := errors.AsType[*yaml.TypeError](err)
+	return ok && !slices.ContainsFunc(faults.Errors, func(fault string) bool { return !strings.Contains(fault, " already set in ") })
+}
+
+// decodeStrictly rejects unknown fields and further documents. Its errors have no values.
 func decodeStrictly(text []byte, into any) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.SetStrict(true)
 	err := decoder.Decode(into)
+	if onlyRepeats(err) {
+		err = yaml.Unmarshal(text, into)
+	}
 	for err == nil {
 		var next any
 		if err = decoder.Decode(&next); next != nil {
