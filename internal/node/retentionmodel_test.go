@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,9 +33,11 @@ import (
 const (
 	modelJobs = "abcdef"
 	graceDays = 7
-	// Only the first tenant gets filters. The second shares its files.
-	filteredTenant, plainTenant = "acme", "plain"
+	// Only the first tenant gets filters, and the second a retention without them. The third shares their files.
+	filteredTenant, shortTenant, plainTenant = "acme", "short", "plain"
 )
+
+var modelTenants = []string{filteredTenant, shortTenant, plainTenant}
 
 // modelSelectors has the jobs of each selector. The first filter of a rule takes one of the first two.
 var modelSelectors = []struct{ text, jobs string }{
@@ -45,12 +48,16 @@ var modelSelectors = []struct{ text, jobs string }{
 // modelRule has retentions in days.
 type modelRule struct {
 	policy, general int
+	short           int         // of shortTenant
 	filters         map[int]int // by the position of the selector
 }
 
 func (r modelRule) daysOf(tenant, job string) (days int) {
-	if tenant == plainTenant {
+	switch tenant {
+	case plainTenant:
 		return r.policy
+	case shortTenant:
+		return min(cmp.Or(r.short, r.policy), r.policy)
 	}
 	for i, keep := range r.filters {
 		if strings.Contains(modelSelectors[i].jobs, job) {
@@ -62,6 +69,13 @@ func (r modelRule) daysOf(tenant, job string) (days int) {
 
 func (r modelRule) hasFilters(tenant string) bool {
 	return tenant == filteredTenant && len(r.filters) > 0
+}
+
+func (r modelRule) filterTexts() (filters []string) {
+	for _, i := range slices.Sorted(maps.Keys(r.filters)) {
+		filters = append(filters, fmt.Sprintf("%s:%dd", modelSelectors[i].text, r.filters[i]))
+	}
+	return filters
 }
 
 // modelSample is an acknowledged sample of the morning of a day.
@@ -86,7 +100,11 @@ type retentionModel struct {
 	firstDay int // before all samples
 	// changedOn is the day of the last change or restore, from which the cluster may wait for a grace.
 	changedOn int
-	happened  map[string]int
+	// left means that the tenants' retentions have left the tenants file.
+	left        bool
+	tenantsFile string
+	edits       int
+	happened    map[string]int
 }
 
 // The test runs one seed. QUORATE_SOAK=1 runs twenty others, and QUORATE_RETENTION_SEEDS those of a list such as 2,3.
@@ -115,7 +133,8 @@ func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
 func runRetentionModel(t *testing.T, seed uint64) {
 	testserver.Allow503(t)
 	m := &retentionModel{site: newSite(t, seed), random: rand.New(rand.NewPCG(seed, 47)), rule: modelRule{policy: 30}, happened: make(map[string]int)}
-	m.firstDay = m.today() - 10
+	m.firstDay, m.tenantsFile = m.today()-10, filepath.Join(t.TempDir(), "tenants.yml")
+	require.NoError(t, os.WriteFile(m.tenantsFile, nil, 0o600))
 	m.startCluster(config.Restore{})
 	for _, age := range []int{0, 2, 5, 9} {
 		m.writeOn(m.today() - age)
@@ -124,7 +143,7 @@ func runRetentionModel(t *testing.T, seed uint64) {
 	steps := map[string]func(){
 		"change": m.change, "another change": m.change, "undo": m.undo, "late samples": m.writeLate, "more late samples": m.writeLate,
 		"seal": m.seal, "deletion": m.delete, "some days": func() { m.pass(1 + m.random.IntN(9)) }, "purge": m.purge,
-		"restore": m.restore, "lost node": m.loseNode,
+		"restore": m.restore, "lost node": m.loseNode, "rollback": m.rollBack, "complete rollback": m.rollBackCompleteFile,
 	}
 	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), testsize.Of(1, 2))
 	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
@@ -134,12 +153,13 @@ func runRetentionModel(t *testing.T, seed uint64) {
 		steps[name]()
 		m.check()
 	}
-	m.set(modelRule{policy: 10, filters: map[int]int{0: 12}}) // nothing keeps the oldest days any more
+	m.set(modelRule{policy: 10, short: 2, filters: map[int]int{0: 12}}) // nothing keeps the oldest days any more
 	m.purge()
 	m.set(modelRule{policy: 365}) // shows all that is left
 	m.check()
+	m.awaitOldFilesGone()
 	t.Log(m.happened)
-	for _, event := range []string{"late sample", "deleted while hidden", "shown again", "kept beyond the policy", "purged", "dropped"} {
+	for _, event := range []string{"late sample", "deleted while hidden", "shown again", "kept beyond the policy", "purged", "dropped", "shown again without filters", "kept by a leftover"} {
 		require.Positive(t, m.happened[event], event)
 	}
 }
@@ -157,6 +177,7 @@ func (m *retentionModel) startCluster(from config.Restore) {
 	for i := range settings {
 		s := &settings[i]
 		s.Restore, s.Buckets.LocalFor, s.Archive.Every = from, 4*day, 2*time.Second
+		s.MultiTenancy.TenantsFile = m.tenantsFile
 	}
 	m.nodes, m.changedOn = m.start(settings...), m.today()
 	m.nodes[0].awaitMetaVoters(m.t, len(m.nodes))
@@ -168,12 +189,16 @@ func (m *retentionModel) expire(today int, before modelRule) {
 		age, keep := today-dayOf(s.at), m.rule.daysOf(s.tenant, s.job)
 		switch hidden := age > keep || age == keep && !m.rule.hasFilters(s.tenant); { // filters keep whole days
 		case hidden && s.hiddenOn == 0:
-			s.hiddenOn, s.safeUntil = today, 0
-			if before.hasFilters(s.tenant) || m.rule.hasFilters(s.tenant) {
-				s.safeUntil = today + graceDays - 1
+			s.hiddenOn, s.safeUntil = today, today+graceDays-1
+			if !before.hasFilters(s.tenant) && !m.rule.hasFilters(s.tenant) { // its day is dropped when the policy had meant to
+				s.safeUntil = min(s.safeUntil, dayOf(s.at)+before.policy)
 			}
+		case hidden && m.left && age < m.rule.policy && !s.mayBeGone:
+			m.count("kept by a leftover", today > s.hiddenOn+graceDays)
+			s.safeUntil = today
 		case !hidden && !s.mayBeGone && !s.deleted:
 			m.count("shown again", s.hiddenOn > 0)
+			m.count("shown again without filters", s.hiddenOn > 0 && s.tenant == shortTenant)
 			m.count("kept beyond the policy", age > m.rule.policy+graceDays)
 			s.hiddenOn = 0
 		case !hidden:
@@ -189,16 +214,18 @@ func (m *retentionModel) count(event string, happened bool) {
 	}
 }
 
-// set changes the tenant's retentions, and then the policy's.
+// set changes the tenants' retentions, and then the policy's.
 func (m *retentionModel) set(rule modelRule) {
-	var filters []string
-	for _, i := range slices.Sorted(maps.Keys(rule.filters)) {
-		filters = append(filters, fmt.Sprintf("%s:%dd", modelSelectors[i].text, rule.filters[i]))
-	}
 	n := m.anyNode()
-	n.keepOfAcme(m.t, time.Duration(rule.general)*day, filters...)
+	n.keepOfAcme(m.t, time.Duration(rule.general)*day, rule.filterTexts()...)
+	n.client().Operate(m.t, http.MethodPost, fmt.Sprintf("tenants/retention?tenant=%s&retention=%dd", shortTenant, rule.short), nil)
 	n.client().Operate(m.t, http.MethodPost, fmt.Sprintf("policies/alter?policy=default&retention=%dd", rule.policy), nil)
-	for _, next := range []modelRule{{m.rule.policy, rule.general, rule.filters}, rule} {
+	m.adopt(rule)
+}
+
+// adopt follows a change that the cluster has made.
+func (m *retentionModel) adopt(rule modelRule) {
+	for _, next := range []modelRule{{m.rule.policy, rule.general, rule.short, rule.filters}, rule} {
 		before := m.rule
 		m.rule, m.changedOn = next, m.today()
 		m.expire(m.today(), before)
@@ -212,7 +239,7 @@ func (m *retentionModel) oneOf(numbers ...int) int { return numbers[m.random.Int
 
 // change sets a rule that keeps job a for a year, so that old days stay and must be rewritten.
 func (m *retentionModel) change() {
-	rule := modelRule{policy: m.oneOf(10, 16), general: m.oneOf(0, 3, 8, 40), filters: map[int]int{m.random.IntN(2): 365}}
+	rule := modelRule{policy: m.oneOf(10, 16), general: m.oneOf(0, 3, 8, 40), short: m.oneOf(0, 4, 9), filters: map[int]int{m.random.IntN(2): 365}}
 	for range 1 + m.random.IntN(3) {
 		rule.filters[2+m.random.IntN(len(modelSelectors)-2)] = m.oneOf(1, 4, 12, 20)
 	}
@@ -222,7 +249,7 @@ func (m *retentionModel) change() {
 // undo hides nearly everything, and returns to the old rule on the last day of the grace.
 func (m *retentionModel) undo() {
 	old := m.rule
-	m.set(modelRule{policy: m.oneOf(2, old.policy), general: 1, filters: []map[int]int{nil, {0: 1, 2: 3}}[m.random.IntN(2)]})
+	m.set(modelRule{policy: m.oneOf(2, old.policy), general: 1, short: 1, filters: []map[int]int{nil, {0: 1, 2: 3}}[m.random.IntN(2)]})
 	m.pass(graceDays - 1)
 	m.check()
 	m.seal()
@@ -246,7 +273,7 @@ func (m *retentionModel) pass(days int) {
 func (m *retentionModel) writeOn(d int) {
 	m.writes++
 	at := time.Unix(0, 0).Add(time.Duration(d)*day + time.Duration(m.writes)*time.Minute)
-	for _, tenant := range []string{filteredTenant, plainTenant} {
+	for _, tenant := range modelTenants {
 		jobs := slices.DeleteFunc(strings.Split(modelJobs, ""), func(job string) bool { return m.today()-d >= m.rule.daysOf(tenant, job) })
 		if len(jobs) > 0 {
 			write(m.t, m.anyNode(), tenant, at, jobs...)
@@ -288,7 +315,7 @@ func (m *retentionModel) writeLate() {
 func (m *retentionModel) delete() {
 	m.pass(2)
 	old, job := m.rule, string(modelJobs[1+m.random.IntN(len(modelJobs)-1)])
-	m.set(modelRule{policy: old.policy, general: 1, filters: map[int]int{0: m.oneOf(1, 365)}})
+	m.set(modelRule{policy: old.policy, general: 1, short: old.short, filters: map[int]int{0: m.oneOf(1, 365)}})
 	deleteJob(m.t, m.anyNode(), filteredTenant, job)
 	for _, s := range m.samples {
 		if s.tenant == filteredTenant && s.job == job {
@@ -301,7 +328,6 @@ func (m *retentionModel) delete() {
 
 // awaitNothingDue waits for the purges and drops that the cluster itself calls due.
 func (m *retentionModel) awaitNothingDue() {
-	const firstTenant = 1
 	// A day that was opened after its end is sealed after five quiet minutes, which a jump of the clock may restart.
 	for _, b := range m.nodes[0].meta.Client.Map().Buckets(1) {
 		d := dayOf(b.Range.Start / 1000)
@@ -315,8 +341,10 @@ func (m *retentionModel) awaitNothingDue() {
 				m.clock.Move(time.Hour)
 			}
 		}
-		if due := m.nodes[0].meta.Client.PurgeStatus(firstTenant).Due; due > 0 {
-			return fmt.Errorf("%d days are due: %s", due, m.describeDueSets())
+		for _, t := range m.nodes[0].meta.Client.Tenants() {
+			if due := m.nodes[0].meta.Client.PurgeStatus(t.ID).Due; due > 0 {
+				return fmt.Errorf("%d days of %s are due: %s", due, t.Name, m.describeDueSets())
+			}
 		}
 		return nil
 	})
@@ -405,6 +433,48 @@ func (m *retentionModel) checkFiles(n *Node, d int, maxSamples uint64) error {
 	return nil
 }
 
+// awaitOldFilesGone waits until the sets that were replaced or dropped so far have no file left: not on the
+// nodes, nor in their trash, nor in the archive. checkFiles has shown that the others have no expired sample.
+func (m *retentionModel) awaitOldFilesGone() {
+	old := m.filesOfSets()
+	for _, b := range m.nodes[0].meta.Client.Map().Buckets(1) {
+		for _, id := range slices.Concat(b.SetIDs, b.OverlayIDs) {
+			delete(old, fmt.Sprint(id))
+		}
+	}
+	delete(old, "0") // the metadata group
+	require.NotEmpty(m.t, old, "the archive's points still need them")
+	m.pass(graceDays + 2) // archive.keep is a week
+	testwait.Until(m.t, "the old files to be deleted", func() error {
+		for set, files := range m.filesOfSets() {
+			if old[set] != nil {
+				m.clock.Move(time.Hour) // the archive is collected every six hours
+				return fmt.Errorf("%q are left", files)
+			}
+		}
+		return nil
+	})
+}
+
+// filesOfSets lists the files in the archive, on the nodes and in their trash, by the number of their set.
+func (m *retentionModel) filesOfSets() map[string][]string {
+	patterns := []string{filepath.Join(m.dir, m.nodes[0].member.cluster().String(), "sets", "*", "*")}
+	for _, n := range m.nodes {
+		patterns = append(patterns, filepath.Join(n.settings.DataDir, "sets", "*", "*"), filepath.Join(n.settings.DataDir, "trash", "*", "*"))
+	}
+	bySet, number := make(map[string][]string), regexp.MustCompile(`^(?:\d+-set-)?(\d+)`)
+	for _, pattern := range patterns {
+		files, err := filepath.Glob(pattern)
+		require.NoError(m.t, err)
+		for _, file := range files {
+			set := number.FindStringSubmatch(filepath.Base(filepath.Dir(file)))
+			require.NotNil(m.t, set, file)
+			bySet[set[1]] = append(bySet[set[1]], file)
+		}
+	}
+	return bySet
+}
+
 // restore goes on with a new cluster from a backup.
 func (m *retentionModel) restore() {
 	n := m.anyNode()
@@ -418,6 +488,7 @@ func (m *retentionModel) restore() {
 
 // loseNode replaces a node by one with an empty disk. The rule changes in between.
 func (m *retentionModel) loseNode() {
+	m.awaitAllReplicas(m.nodes[0])
 	i := m.random.IntN(len(m.nodes))
 	settings := m.nodes[i].settings
 	require.NoError(m.t, m.nodes[i].Close())
@@ -429,14 +500,18 @@ func (m *retentionModel) loseNode() {
 	m.nodes = append(m.nodes, n)
 	m.clock.Move(20 * time.Second) // the old node is replaced after some silence
 	m.check()
-	for _, lost := range n.meta.Client.Map().Sets() {
-		testwait.For(m.t, fmt.Sprint("the new node to get set ", lost.ID), func() bool {
-			set := n.meta.Client.Map().Set(lost.ID)
-			if set == nil {
-				return true
+	m.awaitAllReplicas(n)
+}
+
+// awaitAllReplicas waits until each set has a replica on a node, and on all others. A jump of the clock makes
+// nodes seem lost, so the cluster may have founded an empty set again with one replica.
+func (m *retentionModel) awaitAllReplicas(n *Node) {
+	testwait.Until(m.t, "all replicas of each set", func() error {
+		for _, set := range n.meta.Client.Map().Sets() {
+			if _, has := set.MemberOn(n.data.router.Self()); !has || len(set.Members) != len(m.nodes) {
+				return fmt.Errorf("set %d has %v", set.ID, set.Members)
 			}
-			_, has := set.MemberOn(n.data.router.Self())
-			return has && len(set.Members) == len(m.nodes)
-		})
-	}
+		}
+		return nil
+	})
 }

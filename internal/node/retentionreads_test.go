@@ -23,7 +23,7 @@ func (m *retentionModel) check() {
 	times := fmt.Sprintf("&start=%d&end=%d&time=%[2]d&step=1d", m.firstDay*daySeconds, (m.firstDay+200)*daySeconds)
 	oneDay := dayOf(m.samples[m.random.IntN(len(m.samples))].at)
 	for _, n := range m.nodes {
-		for _, tenant := range []string{filteredTenant, plainTenant} {
+		for _, tenant := range modelTenants {
 			samples := make(map[string]int)
 			for _, s := range exported(m.t, n, tenant) {
 				samples[fmt.Sprint(s)]++
