@@ -99,7 +99,12 @@ quorate ctl retention add '{__name__=~"slo:.*"}:1y' --general=30d --tenant=acme
 quorate ctl retention remove '{env="dev"}' --tenant=acme
 quorate ctl retention replace '{env="dev"}:7d' '{env="test"}:2d' --tenant=acme
 quorate ctl retention undo --tenant=acme
+quorate ctl retention confirm --tenant=acme
 quorate ctl retention end-grace --tenant=acme --dry-run
+
+quorate ctl leftovers list
+quorate ctl leftovers keep --tenant=acme
+quorate ctl leftovers remove --policy=default
 
 quorate ctl tokens list
 quorate ctl tokens create prometheus --scopes=write --all-tenants

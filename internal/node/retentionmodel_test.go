@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testsize"
@@ -444,15 +445,38 @@ func (m *retentionModel) awaitOldFilesGone() {
 	}
 	delete(old, "0") // the metadata group
 	require.NotEmpty(m.t, old, "the archive's points still need them")
-	m.pass(graceDays + 2) // archive.keep is a week
+	closeAll(m.t, m.nodes)
+	var settings []config.Config
+	for _, n := range m.nodes {
+		s := n.settings
+		s.Restore, s.Archive.Keep, s.Archive.Every = config.Restore{}, day, 100*time.Millisecond
+		settings = append(settings, s)
+	}
+	m.nodes = m.start(settings...)
+	// archive.keep counts only the hours that have a point. The collection then takes up to seven more.
+	for range 24 + 2 + 7 {
+		m.passArchivedHour()
+	}
 	testwait.Until(m.t, "the old files to be deleted", func() error {
 		for set, files := range m.filesOfSets() {
 			if old[set] != nil {
-				m.clock.Move(time.Hour) // the archive is collected every six hours
+				m.passArchivedHour()
 				return fmt.Errorf("%q are left", files)
 			}
 		}
 		return nil
+	})
+}
+
+// passArchivedHour moves the clock by an hour, and waits for a point of the new time.
+func (m *retentionModel) passArchivedHour() {
+	m.clock.Move(time.Hour)
+	since := m.clock.Now().UnixMilli()
+	folder := archive.Folder{Store: m.sound, URL: m.url, Cluster: m.nodes[0].member.cluster()}
+	testwait.For(m.t, "a point", func() bool {
+		points, err := folder.Points(m.t.Context())
+		require.NoError(m.t, err)
+		return points[len(points)-1].End >= since
 	})
 }
 
