@@ -189,6 +189,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		"metrics list", "metrics describe m", "metrics savings m --drop",
 		"retention add up:1d --tenant=globex", "retention replace up:2d --tenant=globex", "retention show --tenant=globex",
 		"retention remove up --tenant=globex", "retention undo --tenant=globex", "retention end-grace --tenant=globex --yes",
+		"retention confirm --all-tenants", "leftovers list", "leftovers keep", "leftovers remove --yes",
 		"tokens create reader --scopes=read --tenant=globex", "tokens list", "tokens revoke reader",
 		"forwarders set mirror DIR/mirror.yml --tenant=globex", "forwarders list", "forwarders remove mirror --tenant=globex",
 		"tenants delete globex --yes", "tenants recover globex",

@@ -100,7 +100,9 @@ quorate ctl retention remove '{env="dev"}' --tenant=acme
 quorate ctl retention replace '{env="dev"}:7d' '{env="test"}:2d' --tenant=acme
 quorate ctl retention undo --tenant=acme
 quorate ctl retention confirm --tenant=acme
+quorate ctl retention confirm --policy=default
 quorate ctl retention end-grace --tenant=acme --dry-run
+quorate ctl retention end-grace --policy=default --dry-run
 
 quorate ctl leftovers list
 quorate ctl leftovers keep --tenant=acme

@@ -79,6 +79,9 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	require.Len(t, r.Report().Doubts, 1)
 	require.Contains(t, r.Report().Doubts[0], "not months")
 	save(tenants, "policies: {long: {retention: 2y}}\noverrides: {old: {compactor_blocks_retention_period: 90d}}")
+	asks("long", 730, true) // the stored retention must purge nothing that this one keeps
+	require.NoError(t, client.SetTenantRetention(t.Context(), 1, 90*metatest.Day))
+	r.read()
 	asks("long", 730, false)
 	require.NotEqual(t, empty, r.Report().Shared[problems.TenantsFile])
 	require.NoError(t, os.Remove(tenants))

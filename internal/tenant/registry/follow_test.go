@@ -48,7 +48,8 @@ func TestADoubtfulPatternOfTheFileIsAppliedAndLoggedOnce(t *testing.T) {
 		Registry: openRegistry(t, leader), Path: func() string { return path }, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	for range 2 {
-		require.NoError(t, f.pass(t.Context()))
+		_, err := f.pass(t.Context())
+		require.NoError(t, err)
 	}
 	require.Len(t, f.Registry.Client.Map().Cluster.Overrides, 1)
 	require.Equal(t, 1, strings.Count(log.String(), "takes no pattern"))
