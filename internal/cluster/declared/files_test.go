@@ -93,6 +93,7 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 	asks("default", 90, true)
 	require.Contains(t, r.Report().Invalid[problems.ConfigurationFile], "quorate.yml:1: buckets.retention")
 
+	require.NoError(t, client.SetTenantRetention(t.Context(), 1, 6*time.Minute))
 	save(tenants, "tenants: {old: {retention_filters: ['up:1y']}}")
 	r.read()
 	asks("default", 365, true)
