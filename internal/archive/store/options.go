@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v2" // as Thanos' types expect
@@ -32,8 +31,9 @@ func readOptions[C any](file, kind string, config *C) error {
 	if err != nil {
 		return err
 	}
+	text, _ = withoutRepeats(text)
 	var fields map[string]any
-	if err := decodeStrictly(text, &fields); err != nil {
+	if err := decodeOne(text, &fields, false); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	whole := struct {
@@ -42,9 +42,9 @@ func readOptions[C any](file, kind string, config *C) error {
 	}{Type: kind, Config: config}
 	// The text is decoded again, because the map has numbers where keys consist of digits.
 	if _, nested := fields["config"]; nested {
-		err = decodeStrictly(text, &whole)
+		err = decodeOne(text, &whole, true)
 	} else if len(fields) > 0 {
-		err = decodeStrictly(text, config)
+		err = decodeOne(text, config, true)
 	}
 	switch {
 	case err != nil:
@@ -59,26 +59,11 @@ func readOptions[C any](file, kind string, config *C) error {
 	return nil
 }
 
-// RepeatsOption reports whether an options file sets a field twice. The last value counts, as in 0.3.0.
-func RepeatsOption(file string) bool {
-	text, err := os.ReadFile(file)
-	return err == nil && onlyRepeats(yaml.UnmarshalStrict(text, new(map[string]any)))
-}
-
-// onlyRepeats reports whether all that strict decoding has found are repeated fields.
-func onlyRepeats(err error) bool {
-	faults, ok := errors.AsType[*yaml.TypeError](err)
-	return ok && !slices.ContainsFunc(faults.Errors, func(fault string) bool { return !strings.Contains(fault, " already set in ") })
-}
-
-// decodeStrictly rejects unknown fields and further documents. Its errors have no values.
-func decodeStrictly(text []byte, into any) error {
+// decodeOne rejects further documents and, if it is strict, unknown fields. Its errors have no values.
+func decodeOne(text []byte, into any, strict bool) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.SetStrict(true)
+	decoder.SetStrict(strict)
 	err := decoder.Decode(into)
-	if onlyRepeats(err) {
-		err = yaml.Unmarshal(text, into)
-	}
 	for err == nil {
 		var next any
 		if err = decoder.Decode(&next); next != nil {
