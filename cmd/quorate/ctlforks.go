@@ -29,7 +29,7 @@ func (f lossFlag) accepted(parameters url.Values) url.Values {
 // forkFlags choose forks, and say whether to change them.
 type forkFlags struct {
 	adminFlags
-	Point string `arg:"" optional:"" nonempty:"give-up" placeholder:"POINT" help:"The ID of one fork's point (default: all forks; give-up leaves those that are being taken back)."`
+	Point string `arg:"" optional:"" nonempty:"give-up --accept-loss" placeholder:"POINT" help:"The ID of one fork's point (default: all forks; give-up leaves those that are being taken back)."`
 	Yes   bool   `name:"yes" help:"Execute the plan. Without this flag, nothing is changed."`
 }
 

@@ -20,10 +20,11 @@ func parseWithEmpty(line string) (warnings string, err error) {
 
 func TestAnEmptyValueOpensAndDeletesNothing(t *testing.T) {
 	for line, name := range map[string]string{
-		`--config.file=`:               "--config.file",
-		`serve --config.file ""`:       "--config.file",
-		`ctl archive give-up "" --yes`: "point",
-		`ctl sets move 4 9 ""`:         "node",
+		`--config.file=`:                               "--config.file",
+		`serve --config.file ""`:                       "--config.file",
+		`ctl archive give-up "" --yes`:                 "point",
+		`ctl archive take-back "" --accept-loss --yes`: "point",
+		`ctl sets move 4 9 ""`:                         "node",
 	} {
 		_, err := parseWithEmpty(line)
 		require.ErrorContains(t, err, name, line)
