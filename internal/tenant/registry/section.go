@@ -130,8 +130,8 @@ func (p *parser) limits(at string, values map[string]yaml.Node, foreign func(nam
 	return list
 }
 
-// validEntries returns a limit that is a list without its invalid entries, and warns of those. It
-// returns an empty list if the rest is invalid as a whole.
+// validEntries returns a limit that is a list without its invalid entries, and warns of those. If
+// nothing valid is left, it returns null: an empty list would override the limit of all tenants.
 func (p *parser) validEntries(at, name string, list *yaml.Node) yaml.Node {
 	isValid := func(value *yaml.Node, which string) bool {
 		_, err := limits.Encode(name, value)
@@ -146,8 +146,9 @@ func (p *parser) validEntries(at, name string, list *yaml.Node) yaml.Node {
 			return !isValid(&yaml.Node{Kind: yaml.SequenceNode, Line: entry.Line, Content: []*yaml.Node{entry}}, "entry")
 		})
 	}
-	if !isValid(&valid, "list") {
-		return yaml.Node{Kind: yaml.SequenceNode}
+	lostAll := len(valid.Content) == 0 && len(yamlfile.Resolve(list).Content) > 0
+	if lostAll || !isValid(&valid, "list") {
+		return yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
 	}
 	return valid
 }
