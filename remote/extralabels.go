@@ -29,8 +29,11 @@ func (h *hasher) extraLabelsOf(rawQuery string) (e extraLabels, _ error) {
 		return e, nil
 	}
 	query, err := url.ParseQuery(rawQuery)
-	if err != nil && strings.Contains(rawQuery, "extra_label") {
-		return e, quorate.Errorf(quorate.Invalid, "the URL has extra_label, and its parameters cannot be read: %w", err)
+	if err != nil {
+		ours := slices.DeleteFunc(strings.Split(rawQuery, "&"), func(pair string) bool { return !strings.Contains(pair, "extra_label") })
+		if _, err := url.ParseQuery(strings.Join(ours, "&")); err != nil {
+			return e, quorate.Errorf(quorate.Invalid, "the URL has an extra_label that cannot be read: %w", err)
+		}
 	}
 	given := len(query["extra_label"])
 	query["extra_label"] = slices.DeleteFunc(query["extra_label"], func(text string) bool { return text == "" })

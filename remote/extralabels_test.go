@@ -47,6 +47,7 @@ func TestExtraLabelsAreSetInEverySeriesOrRejected(t *testing.T) {
 			"other=%zz":                           canonical("__name__", "m", "site", "own"),
 			"extra_label=site=north":              canonical("__name__", "m", "site", "north"),
 			"extra_label=site%3Ds%C3%BCd":         canonical("__name__", "m", "site", "süd"),
+			"extra_label=site=north&other=100%":   canonical("__name__", "m", "site", "north"),
 			"extra_label=site=":                   canonical("__name__", "m"),
 			"extra_label=z=a=b&extra_label=Env=c": canonical("Env", "c", "__name__", "m", "site", "own", "z", "a=b"),
 		} {
