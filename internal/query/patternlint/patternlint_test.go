@@ -85,7 +85,7 @@ func TestQueries(t *testing.T) {
 		"is not PromQL":      {`sum(rate(x[5m])`, `go_*`, `a|b`, `rate(x)`},
 	})
 	expect(t, func(text string) []string { return []string{QueryRegexp(text, true)} }, map[string][]string{
-		"":                        {`.*costly.*`, `sum(rate(x[5m]))`, `.*rate\(x\[5m\]\).*`, `.*x_(a|b).*`, `.*(sum|avg) *\(.*`, `.*x{a="b"}.*`, `.*\[[0-9]+d\].*`, `^up$`},
+		"":                        {`.*costly.*`, `sum(rate(x[5m]))`, `.*rate\(x\[5m\]\).*`, `.*x_(a|b).*`, `.*count(_values|_over_time)?\(.*`, `.*(sum|avg) *\(.*`, `.*x{a="b"}.*`, `.*\[[0-9]+d\].*`, `^up$`},
 		"clients replace":         {`.*x\[\$__rate_interval\].*`, `rate(x[$__interval])`, `.*job="$job".*`, `up{job="$job"}`},
 		"write .*costly.*":        {`costly`, `^costly`},
 		"every query":             {`.*`},

@@ -11,7 +11,7 @@ import (
 
 var (
 	// call matches the start of a function call, and window a range such as [5m], without backslashes.
-	call   = regexp.MustCompile(`(?:^|[^\w\\])([a-z_0-9]+) ?\([A-Za-z_]`)
+	call   = regexp.MustCompile(`(?:^|[^\w\\])([a-z_0-9]+) ?\((?:[A-Za-z]|__)`)
 	window = regexp.MustCompile(`[^\\]\[\d+[smhdwy][\]:]`)
 
 	metricName  = regexp.MustCompile(`^[\w:]+$`)
