@@ -93,6 +93,7 @@ func TestParametersThatReleasesIgnoredGetAWarning(t *testing.T) {
 		"query?query=up&panel=100%":                "malformed",
 		"query?query=up&a=1;b=2&extra_label=job=a": "malformed",
 		"labels?%": "malformed",
+		"query?query=up&timezone=5%&endpoint=a;b": "malformed",
 	} {
 		got := s.do(t, http.MethodGet, "/api/v1/"+path, "")
 		require.Equal(t, http.StatusOK, got.code, path)

@@ -162,10 +162,7 @@ func (a *API) newHandler(registry features.Collector) http.Handler {
 			preflight(w, &plain)
 			return
 		}
-		if dropMalformed(&plain) {
-			w.Header().Add(WarningHeader, "malformed parameters of the URL are ignored")
-		}
-		mux.ServeHTTP(w, &plain)
+		mux.ServeHTTP(w, seriesfilter.DropMalformed(w, &plain))
 	}))
 }
 

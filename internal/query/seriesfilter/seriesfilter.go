@@ -130,6 +130,9 @@ func (f Filter) Admits(series labels.Labels) bool {
 // Reject guards an endpoint that cannot be confined to some series. It does not read the body.
 func Reject(next http.HandlerFunc) http.HandlerFunc {
 	return RejectPolicy(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			r = DropMalformed(w, r)
+		}
 		f, err := Of(r)
 		if len(f) > 0 {
 			err = quorate.Errorf(quorate.Invalid, "%s cannot be narrowed by extra_label or extra_filters[]", r.URL.Path)

@@ -1,4 +1,4 @@
-package promql
+package seriesfilter
 
 import (
 	"net/http"
@@ -7,19 +7,21 @@ import (
 	"strings"
 )
 
-// dropMalformed gives a read a URL without its malformed parameters, as Prometheus ignores them, and
-// reports whether there were any. It leaves those that may narrow the read, and all of a deletion, so
-// that queryOf rejects the request.
-func dropMalformed(r *http.Request) bool {
+// DropMalformed returns a read without the malformed parameters of its URL, as Prometheus ignores them, and
+// warns of them. It leaves those that may narrow the read, and all of the admin API, so that these are rejected.
+func DropMalformed(w http.ResponseWriter, r *http.Request) *http.Request {
 	if !isMalformed(r.URL.RawQuery) || strings.Contains(r.URL.Path, "/admin/") {
-		return false
+		return r
 	}
 	pairs := strings.Split(r.URL.RawQuery, "&")
 	kept := slices.DeleteFunc(pairs, func(pair string) bool { return isMalformed(pair) && !mayNarrow(pair) })
-	cleaned := *r.URL
-	cleaned.RawQuery = strings.Join(kept, "&")
-	r.URL = &cleaned
-	return len(kept) < len(pairs)
+	if len(kept) == len(pairs) {
+		return r
+	}
+	w.Header().Add("X-Quorate-Warning", "malformed parameters of the URL are ignored")
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = strings.Join(kept, "&")
+	return r
 }
 
 // isMalformed reports whether url.ParseQuery rejects the characters of a query, or of a part of it.
@@ -31,13 +33,13 @@ func isMalformed(query string) bool {
 // mayNarrow reports whether a malformed pair names a parameter that selects series or times. Its
 // sender may have meant a semicolon to separate parameters.
 func mayNarrow(pair string) bool {
-	narrowing := []string{"extra_", "match", "query", "metric", "start", "end", "time", "limit", consistencyParameter}
+	narrowing := []string{"query", "metric", "start", "end", "time", "limit", "consistency"}
 	for part := range strings.SplitSeq(pair, ";") {
 		name, _, _ := strings.Cut(part, "=")
 		if plain, err := url.QueryUnescape(name); err == nil {
 			name = plain
 		}
-		if slices.ContainsFunc(narrowing, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+		if strings.HasPrefix(name, "extra_") || strings.HasPrefix(name, "match") || slices.Contains(narrowing, name) {
 			return true
 		}
 	}
