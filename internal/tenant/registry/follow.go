@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -101,6 +102,9 @@ func (f *Follower) pass(ctx context.Context) (settled bool, _ error) {
 		return true, nil
 	}
 	lasts := f.lastError != nil && err.Error() == f.lastError.Error()
+	if lasts && errors.Is(err, fs.ErrNotExist) { // an editor may remove it for a moment
+		f.noteWithoutFile(ctx)
+	}
 	switch {
 	case !lasts || f.logged || ctx.Err() != nil:
 	case refused:

@@ -103,6 +103,29 @@ func TestSettingsThatLeaveTheFileStayUntilTheyAreRemoved(t *testing.T) {
 	f.requireRolledBack()
 }
 
+func TestAllSettingsLeaveAFileThatStaysDeleted(t *testing.T) {
+	f := newFollowed(t)
+	f.write(fileWithEverything)
+	require.NoError(t, os.Remove(f.Path()))
+	for _, want := range [][]string{nil, everythingLeft} {
+		_, err := f.pass(t.Context())
+		require.ErrorIs(t, err, os.ErrNotExist)
+		require.Equal(t, want, f.leftovers())
+	}
+}
+
+// No command could keep or remove such a leftover, and it would stop all drops.
+func TestTheLastNodeForgetsTheLeftoversOfTheDefaultPolicy(t *testing.T) {
+	f := newFollowed(t)
+	client := f.Registry.Client
+	p := client.Map().PolicyNamed(metasvc.DefaultPolicyName)
+	left := clusterstate.FileSetting{SettingID: clusterstate.RetentionSetting(p.Retention), Left: true}
+	require.NoError(t, client.NoteFileSettings(t.Context(), []clusterstate.FileSettings{{Policy: p.ID, Settings: []clusterstate.FileSetting{left}}}))
+	require.Greater(t, client.KeptFor()[p.ID], p.Retention)
+	f.write("")
+	require.Equal(t, p.Retention, client.KeptFor()[p.ID])
+}
+
 func TestKeptLeftoversAreLikeSettingsOfCommands(t *testing.T) {
 	f := newFollowed(t)
 	f.write(fileWithEverything)
