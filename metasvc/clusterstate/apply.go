@@ -205,6 +205,10 @@ func (c DeleteTenant) apply(s *State, _ uint64) any {
 	s.removeRulesOf(t.ID)
 	s.removeForwardersOf(t.ID)
 	s.removeTenant(t)
+	if s.Format() >= GraceFormat {
+		s.removeDeletionsOf(t.ID)
+		s.removeTokensWithoutTenants()
+	}
 	return DeleteTenantResult{Index: s.Index}
 }
 

@@ -119,3 +119,18 @@ func (s *State) forgetDeletions(sets ...quorate.ReplicaSetID) {
 		}
 	}
 }
+
+// removeDeletionsOf removes the deletions of a removed tenant. They would otherwise stay with the sets that had
+// none of its samples. One that a seal is applying must stay, because that seal names it.
+func (s *State) removeDeletionsOf(tenant quorate.TenantID) {
+	isApplied := func(id quorate.ReplicaSetID) bool {
+		set := s.Sets[id]
+		overlay := s.Sets[s.Buckets[set.Bucket].OverlayIDs[set.Shard]]
+		return overlay != nil && overlay.Sealing() != nil
+	}
+	for _, d := range ByKey(s.Deletions) {
+		if owner, _ := checkDeletion(d.Body); owner == tenant && !slices.ContainsFunc(d.Sets, isApplied) {
+			s.RemoveDeletion(d)
+		}
+	}
+}

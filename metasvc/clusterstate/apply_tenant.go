@@ -236,3 +236,14 @@ func (c RevokeToken) apply(s *State, _ uint64) any {
 	s.removeToken(t)
 	return TokenResult{Index: s.Index, Token: t.ID}
 }
+
+// removeTokensWithoutTenants removes the tokens whose tenants have all been removed. IDs are never reused, so
+// they would allow nothing again.
+func (s *State) removeTokensWithoutTenants() {
+	exists := func(id quorate.TenantID) bool { return s.Tenants[id] != nil }
+	for _, t := range ByKey(s.Tokens) {
+		if !t.AllTenants && !slices.ContainsFunc(t.Tenants, exists) {
+			s.removeToken(t)
+		}
+	}
+}

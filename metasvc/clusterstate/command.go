@@ -154,7 +154,8 @@ type MoveTenant struct {
 }
 
 // DeleteTenant removes the record of a tenant. Its samples must be gone from all files
-// (PurgeTenant). Its result is DeleteTenantResult.
+// (PurgeTenant). From GraceFormat on, its deletions and the tokens that have no other tenant go too.
+// Its result is DeleteTenantResult.
 type DeleteTenant struct{ Tenant quorate.TenantID }
 
 // PlanBucket records a bucket with its ReplicaSets. If the policy has a bucket with
