@@ -34,6 +34,9 @@ func (c BeginDrop) apply(s *State, term uint64) any {
 		// The retention may have been raised since the leader checked it.
 		return Refuse(ReasonOutdated, "bucket %d %v is inside the retention of %v at %s", c.Bucket, bucket.Range, policy.Retention, quorate.FormatTime(c.Now))
 	}
+	if s.ReadEnd(bucket) > c.Now-s.RetentionWithoutLeftovers(policy).Milliseconds() {
+		return Refuse(ReasonOutdated, "bucket %d %v has expired only by a setting that has left the tenants file", c.Bucket, bucket.Range)
+	}
 	if t := s.ExpiryAt(c.Now).Holder(bucket); t != nil {
 		return Refuse(ReasonOutdated, "bucket %d %v is kept for the retention filters of tenant %q at %s", c.Bucket, bucket.Range, t.Name, quorate.FormatTime(c.Now))
 	}

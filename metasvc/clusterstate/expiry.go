@@ -24,6 +24,8 @@ type policyExpiry struct {
 	tenants []tenantRules // by ID
 	// others is the end of the newest bucket that all other tenants may leave.
 	others int64
+	// spared is the time after which the policy's retention removes no bucket; see State.RetentionWithoutLeftovers.
+	spared int64
 	// steps are the times up to which each retention has run out, sorted. Buckets that end between the
 	// same two have the same purge, so years of buckets need only a few. purges has those that were asked for.
 	steps  []int64
@@ -68,6 +70,7 @@ func (s *State) ProvenExpiry(now, proven int64) *Expiry {
 			}
 		}
 		if len(of.tenants) > 0 {
+			of.spared = now - s.RetentionWithoutLeftovers(p).Milliseconds()
 			of.keepOthers(s.KeptFor(p, proven), p, proven)
 			slices.Sort(of.steps)
 			slices.Sort(of.durations)
@@ -143,14 +146,15 @@ func (e *Expiry) Holder(b *BucketRecord) *Tenant {
 }
 
 // Purge returns what may leave the files of a bucket, with its digest. It returns nil and 0 if
-// that is nothing, or if the whole bucket is due to be dropped. The result must not be changed.
+// that is nothing, if the whole bucket is due to be dropped, or if it is past its policy's retention only
+// by a setting that has left the tenants file. The result must not be changed.
 func (e *Expiry) Purge(b *BucketRecord) (*wire.Purge, uint64) {
 	p := e.policies[b.Policy]
 	if p == nil {
 		return nil, 0
 	}
 	end := e.state.ReadEnd(b)
-	if e.state.Policies[b.Policy].Expired(end, e.now) && e.Holder(b) == nil {
+	if e.state.Policies[b.Policy].Expired(end, e.now) && (end > p.spared || e.Holder(b) == nil) {
 		return nil, 0
 	}
 	step, _ := slices.BinarySearch(p.steps, end)

@@ -91,6 +91,23 @@ func (p *Policy) retentionWithoutFile() time.Duration {
 	return p.Retention
 }
 
+// RetentionWithoutLeftovers returns the age below which a policy's retention removes nothing. That is more than
+// the retention if it has left the tenants file, or if a tenant's placement under the policy has.
+func (s *State) RetentionWithoutLeftovers(p *Policy) time.Duration {
+	kept := max(p.Retention, p.retentionWithoutFile())
+	standard := s.PolicyNamed(DefaultPolicyName)
+	if standard == nil || standard.Retention <= kept {
+		return kept
+	}
+	placement := PolicySetting(p)
+	for _, t := range s.Tenants {
+		if t.Purge == 0 && hasLeft(t.FromFile, placement) && t.Placements[len(t.Placements)-1].Policy == p.ID {
+			return standard.Retention
+		}
+	}
+	return kept
+}
+
 // FileSettings are those of a tenant, or else of a policy, or else the limits for all tenants.
 type FileSettings struct {
 	Tenant quorate.TenantID

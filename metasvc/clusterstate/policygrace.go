@@ -19,17 +19,7 @@ func (s *State) KeptFor(p *Policy, now int64) time.Duration {
 	if s.Format() < GraceFormat {
 		return p.Retention
 	}
-	kept := max(p.retentionSince(now-retention.Grace.Milliseconds()), p.retentionWithoutFile())
-	standard := s.PolicyNamed(DefaultPolicyName)
-	if standard == nil || standard.Retention <= kept {
-		return kept
-	}
-	for _, t := range s.Tenants {
-		if t.Purge == 0 && hasLeft(t.FromFile, PolicySetting(p)) && t.Placements[len(t.Placements)-1].Policy == p.ID {
-			return standard.Retention
-		}
-	}
-	return kept
+	return max(p.retentionSince(now-retention.Grace.Milliseconds()), s.RetentionWithoutLeftovers(p))
 }
 
 // EndPolicyGrace lets drops remove the buckets that are past a policy's shortened retention. Its result

@@ -142,7 +142,21 @@ func TestProtocol47NothingIsDroppedByARetentionThatHasLeftTheFile(t *testing.T) 
 		e.note(clusterstate.FileSettings{Policy: 1, Settings: []clusterstate.FileSetting{left}})
 		e.pass(retention.Grace)
 		require.Len(t, e.plan(planRetention), drops, before)
+		require.Len(t, e.plan(planRetention, func(v *view) { v.beats[0].Space = SpaceFull }), drops, before)
+		require.True(t, e.refuses(clusterstate.BeginDrop{Bucket: 6, Term: 1, Now: e.now}), "it was planned before the note")
 	}
+}
+
+func TestALongFilterLetsNoPolicyThatHasLeftTheFilePurge(t *testing.T) {
+	e := newUpgraded(t)
+	e.filter(e.now, `slo:2y`)
+	e.alter(21*metatest.Day, true)
+	left := clusterstate.FileSetting{SettingID: clusterstate.RetentionSetting(21 * metatest.Day), Left: true, Before: "1y"}
+	e.note(clusterstate.FileSettings{Policy: 1, Settings: []clusterstate.FileSetting{left}})
+	e.pass(2 * retention.Grace)
+	require.False(t, e.loses(1))
+	e.note(clusterstate.FileSettings{Policy: 1})
+	require.True(t, e.loses(1))
 }
 
 func TestATenantLeftInAShortPolicyKeepsItsDays(t *testing.T) {

@@ -37,7 +37,9 @@ func planRetention(v view) (actions []Action, err error) {
 	for _, p := range clusterstate.ByKey(v.state.Policies) {
 		kept := *p
 		kept.Retention, _ = declared.Longest(p)
-		if !v.shortOfSpace() {
+		if v.shortOfSpace() {
+			kept.Retention = max(kept.Retention, v.state.RetentionWithoutLeftovers(p))
+		} else {
 			kept.Retention = max(kept.Retention, v.state.KeptFor(p, now))
 		}
 		proven, expiry := expiredBySamples(v.state, &kept), v.expiry()
