@@ -53,6 +53,9 @@ func (c *ctlRetentionShow) run(ctx context.Context, p process) error {
 		lines += fieldLine("changed", s.Changed) + fieldLine("grace ends", s.GraceEnds) +
 			fieldLine("buckets", fmt.Sprintf("%d in their grace, %d due, %d purged", s.BucketsInGrace, s.BucketsDue, s.BucketsPurged))
 	}
+	if change := s.Policy; change != nil {
+		lines += fieldLine("policy", fmt.Sprintf("%s was shortened from %s to %s; its grace ends at %s", change.Policy, change.Before, change.After, change.GraceEnds))
+	}
 	lines += costLine("hidden, stored", s.Hidden) + fieldLine("next purge", s.NextPurge) + fieldLine("purged until", s.PurgedUntil)
 	if u := s.Unconfirmed; u != nil && u.Report != nil {
 		lines += costLine("hidden by a file", &u.Report.Hides) + metricLines(u.Report) + fieldLine("purged after", u.Purge().Format(time.RFC3339))

@@ -165,7 +165,7 @@ func (s *State) noteOfTenant(change FileSettings, date int64) {
 func (t *Tenant) rememberHeld(was *Tenant, date int64) {
 	before, held := was.withoutLeftRetention()
 	after, holds := t.withoutLeftRetention()
-	same := holds && before.Retention == after.Retention && slices.Equal(before.Filters, after.Filters)
+	same := holds && before.Same(after)
 	if held && !same {
 		before.Until = date
 		t.FormerRetentions = retention.Remember(t.FormerRetentions, before)

@@ -68,6 +68,7 @@ func (c SetRetention) apply(s *State, term uint64) any {
 		if t.lacksGrace() {
 			changed.FormerRetentions = []retention.Former{{Until: former.Until}}
 		}
+		changed.confirmUndone()
 		changed.rememberHeld(t, former.Until)
 	} else if !t.HasGrace() { // nobody has noted what its own retention was yesterday
 		for _, at := range t.Placements {

@@ -10,8 +10,13 @@ import (
 // UnconfirmedChanges returns what files have replaced in the changes that are unconfirmed and still in their
 // grace at now (ms), oldest first. Compare each with the present retention: an older one need not keep
 // all that a newer one does, for example if a filter was added on Monday and lost on Tuesday.
+// A change that has left the file again is not among them, since it purges nothing.
 func (t *Tenant) UnconfirmedChanges(now int64) (before []retention.Former) {
+	without, held := t.withoutLeftRetention()
 	for _, f := range t.FormerRetentions {
+		if held && f.Same(without) {
+			continue
+		}
 		if f.Unconfirmed && f.Until > t.GraceStart(now) {
 			before = append(before, f)
 		}
@@ -19,9 +24,22 @@ func (t *Tenant) UnconfirmedChanges(now int64) (before []retention.Former) {
 	return before
 }
 
+// confirmUndone confirms the changes that the tenant's present retention undoes. Otherwise a file would be
+// blamed for what a command hides later.
+func (t *Tenant) confirmUndone() {
+	t.FormerRetentions = slices.Clone(t.FormerRetentions)
+	for i, f := range t.FormerRetentions {
+		if f.Same(retention.Former{Retention: t.Retention, Filters: t.RetentionFilters}) {
+			t.FormerRetentions[i].Unconfirmed = false
+		}
+	}
+}
+
 // HasUnconfirmedChange reports whether a file has shortened the retention from FormerRetention, and
-// that change is unconfirmed and still in its grace at now (ms).
-func (p *Policy) HasUnconfirmedChange(now int64) bool { return p.Unconfirmed && p.InGrace(now) }
+// that change is unconfirmed and still in its grace at now (ms). One that has left the file again does not count.
+func (p *Policy) HasUnconfirmedChange(now int64) bool {
+	return p.Unconfirmed && p.InGrace(now) && p.retentionWithoutFile() < p.FormerRetention
+}
 
 // ConfirmRetention records that an operator agrees with what files have made of the retention of a
 // tenant, or else of a policy. The grace goes on. Its result is IntentResult.

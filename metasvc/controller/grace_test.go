@@ -140,6 +140,7 @@ func TestProtocol47NothingIsDroppedByARetentionThatHasLeftTheFile(t *testing.T) 
 		e.alter(21*metatest.Day, true)
 		left := clusterstate.FileSetting{SettingID: clusterstate.RetentionSetting(21 * metatest.Day), Left: true, Before: before}
 		e.note(clusterstate.FileSettings{Policy: 1, Settings: []clusterstate.FileSetting{left}})
+		require.Equal(t, drops > 0, e.policy().HasUnconfirmedChange(e.now), before)
 		e.pass(retention.Grace)
 		require.Len(t, e.plan(planRetention), drops, before)
 		require.Len(t, e.plan(planRetention, func(v *view) { v.beats[0].Space = SpaceFull }), drops, before)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
@@ -36,6 +38,8 @@ type RetentionState struct {
 	Before    *RetentionRules `json:"before,omitempty"`
 	Changed   string          `json:"changed,omitempty"`
 	GraceEnds string          `json:"grace_ends,omitempty"`
+	// Policy is the last change of its policy's retention, during the grace of that change.
+	Policy *PolicyChange `json:"policy_change,omitempty"`
 	// Hidden has expired, and is still stored. It is nil if it cannot be counted.
 	Hidden *cardinality.Cost `json:"hidden,omitempty"`
 	// These count the buckets in which a retention has run out; see retention.Status.
@@ -50,6 +54,27 @@ type RetentionState struct {
 	Unconfirmed *retentionreport.Unconfirmed `json:"unconfirmed,omitempty"`
 	// CutRules are the stored rules that look back further than their series are kept.
 	CutRules []retentionreport.Reader `json:"rules_cut_short,omitempty"`
+}
+
+// PolicyChange is the shortening of a policy's retention.
+type PolicyChange struct {
+	Policy    string `json:"policy"`
+	Before    string `json:"before"`
+	After     string `json:"after"`
+	GraceEnds string `json:"grace_ends"`
+}
+
+// policyChangeOf returns nil unless a tenant's policy is in its grace.
+func (a *retentionAPI) policyChangeOf(t metasvc.Tenant) *PolicyChange {
+	m := a.client.Map()
+	p := m.Policy(t.Placements[len(t.Placements)-1].Policy)
+	if p == nil || m.Format() < clusterstate.GraceFormat || !p.InGrace(a.now().UnixMilli()) {
+		return nil
+	}
+	return &PolicyChange{
+		Policy: p.Name, Before: model.Duration(p.FormerRetention).String(), After: model.Duration(p.Retention).String(),
+		GraceEnds: toSecond(p.Shortened + retention.Grace.Milliseconds()),
+	}
 }
 
 // RetentionChange is a change of a tenant's retention, or its preview.
@@ -136,7 +161,7 @@ func (a *retentionAPI) show(r *http.Request) (any, error) {
 	purge := a.client.PurgeStatus(t.ID)
 	s := RetentionState{
 		Tenant: t.Name, RetentionRules: a.rulesOf(t), BucketsInGrace: purge.Hidden, BucketsDue: purge.Due, BucketsPurged: purge.Purged,
-		NextPurge: toSecond(purge.Next), PurgedUntil: toSecond(purge.PurgedUntil),
+		NextPurge: toSecond(purge.Next), PurgedUntil: toSecond(purge.PurgedUntil), Policy: a.policyChangeOf(t),
 	}
 	if before, err := (registry.RetentionEdit{Undo: true}).Apply(t); err == nil {
 		s.Before = new(a.rulesOf(before))

@@ -245,7 +245,11 @@ func (tf tenantsFile) kept(has func(registry.File) bool) []string {
 	if err != nil || !has(file) {
 		return nil
 	}
-	return []string{fmt.Sprintf("the tenants file %s has this, too, and is applied again every %v: change it there", path, registry.FollowEvery)}
+	why := "has this, too"
+	if file.Complete {
+		why = "has complete: true"
+	}
+	return []string{fmt.Sprintf("the tenants file %s %s, and is applied again every %v: change it there", path, why, registry.FollowEvery)}
 }
 
 // keptOf is kept for a tenant, which the file may call by an earlier name.

@@ -113,10 +113,14 @@ func (f *finder) reports() {
 		}
 		f.certificates(n, r)
 		for _, file := range r.Refused {
+			effect := "Nobody notices it yet. What was valid before still applies, but a restart may fail."
+			if file.Name == TenantsFile {
+				effect = "If the file is invalid, what was valid before still applies. If one of its changes has failed, all others apply."
+			}
 			f.add(Problem{
 				ID: "refused/" + file.Name + "/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name}, Since: file.Since,
 				What:   fmt.Sprintf("The %s of %s is not in effect", file.Name, n.ID.Name),
-				Effect: "Nobody notices it yet. What was valid before still applies, but a restart may fail.",
+				Effect: effect,
 				Self:   "The reason is: " + strings.ReplaceAll(file.Why, "\n", "; "),
 				Todo:   "Correct the file as the reason says. The command finds errors that need no cluster to be seen.", Command: "quorate config check FILE",
 			})

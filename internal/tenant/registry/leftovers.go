@@ -130,7 +130,20 @@ func (r Registry) RemoveLeftovers(ctx context.Context, whose Whose) error {
 		}
 	}
 	_, _, err := r.Reconcile(ctx, f)
-	return errors.Join(append(errs, err)...)
+	return errors.Join(append(errs, err, r.forgetRemoved(ctx, whose))...)
+}
+
+// forgetRemoved drops the notes of settings that no longer exist. A command that sets the same value again
+// would otherwise make it a leftover.
+func (r Registry) forgetRemoved(ctx context.Context, whose Whose) error {
+	var changes []clusterstate.FileSettings
+	for _, o := range r.owners(whose.selects) {
+		removed := func(note clusterstate.FileSetting) bool {
+			return !slices.ContainsFunc(o.settings, func(s setting) bool { return s.SettingID == note.SettingID })
+		}
+		changes = append(changes, o.change(slices.DeleteFunc(slices.Clone(o.notes), removed)))
+	}
+	return r.store(ctx, changes)
 }
 
 // tenantWithoutLeftovers returns the entry of a file that removes a tenant's leftovers, and changes nothing else.

@@ -101,6 +101,8 @@ func TestSettingsThatLeaveTheFileStayUntilTheyAreRemoved(t *testing.T) {
 	require.Equal(t, everythingLeft, f.leftovers())
 	require.NoError(t, f.Registry.RemoveLeftovers(t.Context(), Whose{}))
 	f.requireRolledBack()
+	require.NoError(t, f.Registry.AlterPolicy(t.Context(), "long", map[string]string{"retention": "7d"}))
+	require.Empty(t, f.leftovers(), "a command has set it this time")
 }
 
 func TestAllSettingsLeaveAFileThatStaysDeleted(t *testing.T) {
@@ -188,4 +190,16 @@ func TestOnlyAFileThatMayHideSeriesIsUnconfirmed(t *testing.T) {
 	require.Equal(t, 1, unconfirmed())
 	require.NoError(t, f.Registry.Client.ConfirmRetention(t.Context(), f.acme().ID, 0))
 	require.Zero(t, unconfirmed())
+}
+
+func TestAChangeThatIsRolledBackNeedsNoConfirmation(t *testing.T) {
+	f, now := newFollowed(t), time.Now().UnixMilli()
+	unconfirmed := func() int { acme := f.acme(); return len(acme.UnconfirmedChanges(now)) }
+	f.write("tenants: {acme: {retention: 3d}}")
+	require.Equal(t, 1, unconfirmed())
+	f.write("")
+	require.Zero(t, unconfirmed(), "the status names the leftover instead")
+	require.NoError(t, f.Registry.RemoveLeftovers(t.Context(), Whose{}))
+	require.NoError(t, f.Registry.Client.SetTenantRetention(t.Context(), f.acme().ID, metatest.Day))
+	require.Zero(t, unconfirmed(), "a command has shortened it")
 }

@@ -27,6 +27,11 @@ type Former struct {
 	Unconfirmed bool `since:"17"`
 }
 
+// Same reports whether two have the same retention and filters.
+func (f Former) Same(other Former) bool {
+	return f.Retention == other.Retention && slices.Equal(f.Filters, other.Filters)
+}
+
 // Counts reports whether the retention was in force within the Grace before now (ms).
 func (f Former) Counts(now int64) bool { return !expired(Grace, f.Until, now) }
 
