@@ -32,6 +32,8 @@ type CostQuestion struct {
 	Series selection.Condition
 	// ShownBy and HiddenBy, unless nil, must show, or hide, a series in a bucket.
 	ShownBy, HiddenBy Visibility
+	// During, unless nil, selects samples by their times. They must be decoded, so the count is bounded and not cached.
+	During func(policy *metasvc.Policy, now int64) quorate.TimeRange
 	// UntilFound ends the count soon after the first series, beginning with the newest bucket.
 	UntilFound bool
 }
@@ -86,6 +88,8 @@ type costGroup struct {
 	period   int64
 	// state names their files. It is empty unless they are settled.
 	state string
+	// during, unless nil, has the selected times of its single bucket.
+	during *quorate.TimeRange
 }
 
 // groups returns the buckets that may have selected series.
@@ -113,6 +117,12 @@ func (c *costCount) groups(ctx context.Context) (groups []*costGroup, _ error) {
 				return nil, err
 			}
 			if !some {
+				continue
+			}
+			if c.question.During != nil {
+				if times := c.question.During(policy, c.now); times.Start < times.End && b.Range.Overlaps(times.Start, times.End-1) {
+					groups = append(groups, &costGroup{buckets: []*metasvc.Bucket{b}, matchers: matchers, during: &times})
+				}
 				continue
 			}
 			state, period := settledState(m, shards), b.Range.Start/periodMillis
@@ -191,7 +201,7 @@ func (c *costCount) shown(kept wire.Kept) (selection.Condition, error) {
 
 func (c *costCount) ofGroup(ctx context.Context, g *costGroup) (cardinality.Costs, error) {
 	cache, question := c.reader.engine.Results, fmt.Sprint(g.matchers)
-	if costs, known := cache.Costs(c.of.tenant, question+g.state); known {
+	if costs, known := cache.Costs(c.of.tenant, question+g.state); known && g.during == nil {
 		return costs, nil
 	}
 	of := c.of
@@ -210,6 +220,9 @@ func (c *costCount) ofGroup(ctx context.Context, g *costGroup) (cardinality.Cost
 	defer pinned.release()
 	c.warnings.Merge(pinned.warnings)
 	costs, err := pinned.costs(ctx, of.tenant, g.matchers)
+	if err == nil && g.during != nil {
+		return c.partOf(ctx, pinned, g, costs)
+	}
 	if err == nil && g.state != "" && pinned.files && !pinned.partial {
 		cache.KeepCosts(of.tenant, question+g.state, costs)
 	}

@@ -30,7 +30,7 @@ func (a *retentionAPI) servePreview(r *http.Request) (any, error) {
 }
 
 // preview reports the effect that an edit would have now. The warnings lack those of the report. It fails
-// if a set cannot be counted.
+// if the hidden or restored series cannot be counted.
 func (a *retentionAPI) preview(ctx context.Context, tenant string, edit registry.RetentionEdit) (c RetentionChange, warnings []string, _ error) {
 	before, after, err := a.edited(ctx, tenant, edit)
 	if err != nil {

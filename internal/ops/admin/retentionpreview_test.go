@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -205,4 +206,38 @@ func TestTheStatusReportsWhatAFileHasHidden(t *testing.T) {
 
 	writeFile("10d", `"invoices:2y", "unused:1d"`)
 	require.Contains(t, awaitEffect(t, n, id, "of up.").Command, "quorate ctl retention confirm --policy=own")
+}
+
+func TestAHiddenPartOfABucketIsReportedUnlessTheTenantBeganWithThatRetention(t *testing.T) {
+	t.Parallel()
+	var clock testserver.Clock
+	settings := testserver.Settings(t.TempDir())
+	settings.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yml")
+	writeFile := func(retention string) {
+		path := settings.MultiTenancy.TenantsFile
+		require.NoError(t, os.WriteFile(path+".new", []byte("tenants: {anonymous: {retention: "+retention+"}}\n"), 0o600))
+		require.NoError(t, os.Rename(path+".new", path))
+	}
+	writeFile("2h")
+	n := startNode(t, settings, clock.Now)
+	testwait.Until(t, "the file's retention", func() error {
+		if _, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/retention", nil); !strings.Contains(text, `"retention":"2h"`) {
+			return errors.New(text)
+		}
+		return nil
+	})
+	for _, metrics := range [][]string{{"first"}, {"up", "other"}, {"up"}} { // 160, 80 and 0 minutes old
+		clock.Move(80 * time.Minute)
+		for _, metric := range metrics {
+			status, text := n.Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(fmt.Sprintf("%s 1 %d\n", metric, clock.Now().UnixMilli())))
+			require.Equal(t, http.StatusNoContent, status, text)
+		}
+	}
+	require.Nil(t, get[admin.RetentionState](t, n, "retention").Unconfirmed, "the first sample has expired as it was meant to")
+	require.Equal(t, uint64(1), previewOf(t, n, "3h").Restores.Samples)
+	require.Zero(t, previewOf(t, n, "1h50m").Hides)
+	require.Equal(t, uint64(2), previewOf(t, n, "1h").Hides.Samples)
+
+	writeFile("1h")
+	awaitEffect(t, n, "retention/unconfirmed/1", "2 samples of 2 series")
 }

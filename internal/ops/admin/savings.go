@@ -42,7 +42,7 @@ func (a savingsAPI) advise(r *http.Request) (any, error) {
 			if err != nil {
 				return retentionreport.Report{}, nil, err
 			}
-			return *c.Effect, warnings, nil
+			return *c.Effect, warnings, c.Effect.Failure // advice must know what would be kept longer
 		},
 	}.Advise(r.Context(), change)
 	if err != nil {

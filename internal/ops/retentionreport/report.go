@@ -40,6 +40,8 @@ type Report struct {
 	// Incomplete has a sentence for each reason why something may be missing.
 	Incomplete []string `json:"incomplete,omitempty"`
 
+	// Failure is why all but the hidden and restored series may be missing, or nil. Incomplete names it too.
+	Failure error `json:"-"`
 	// Shortened has the metrics of which a stored series gets a shorter retention, with the shortest new
 	// one. Lengthened has those of which one gets a longer retention, with the shortest former one.
 	Shortened  map[string]time.Duration `json:"-"`

@@ -44,36 +44,54 @@ type count struct {
 	incomplete []string
 }
 
-// Report returns the effect that a change of a tenant's retention has now. It fails if a set cannot be counted.
+// Report returns the effect that a change of a tenant's retention has now. It fails if a set cannot be counted
+// that has hidden or restored series. The other findings need all sets, so their failure only sets Failure.
 func (r Reporter) Report(ctx context.Context, t metasvc.Tenant, before, after Rules) (Report, error) {
 	c, report := &count{Reporter: r, tenant: t}, Report{Tenant: t.Name}
-	hides, err := c.costs(ctx, reader.CostQuestion{ShownBy: before.visible, HiddenBy: after.visible})
+	hides, err := c.hidden(ctx, before, after)
 	if err != nil {
 		return Report{}, err
 	}
-	restores, err := c.costs(ctx, reader.CostQuestion{ShownBy: after.visible, HiddenBy: before.visible})
+	restores, err := c.hidden(ctx, after, before)
 	if err != nil {
 		return Report{}, err
 	}
 	report.Hides, report.Restores = hides.Total(), restores.Total()
 	report.Metrics, report.MetricCount = largest(hides), len(hides.Metrics)
-	if report.Shortened, err = c.shortened(ctx, before, after); err != nil {
-		return Report{}, err
-	}
-	if report.Lengthened, err = c.shortened(ctx, after, before); err != nil {
-		return Report{}, err
-	}
-	if report.IdleFilters, err = c.idleFilters(ctx, after.filters()); err != nil {
-		return Report{}, err
-	}
-	if report.Separated, err = c.separated(ctx, after, report.Shortened, report.Lengthened); err != nil {
-		return Report{}, err
-	}
-	if report.CutShort, err = c.cutByChange(ctx, before, after, report.Shortened); err != nil {
-		return Report{}, err
+	if report.Failure = c.addFindings(ctx, &report, before, after); report.Failure != nil {
+		c.note(fmt.Sprintf("the effect on filters, histograms and readers is not fully known: %v", report.Failure))
 	}
 	report.Incomplete = c.incomplete
 	return report, nil
+}
+
+// hidden returns what a change hides in whole buckets. If that is nothing, it returns what it hides of a
+// part of a bucket: without filters, each sample expires by itself.
+func (c *count) hidden(ctx context.Context, before, after Rules) (cardinality.Costs, error) {
+	costs, err := c.costs(ctx, reader.CostQuestion{ShownBy: before.visible, HiddenBy: after.visible})
+	if err != nil || costs.Total().Samples > 0 || len(after.filters()) > 0 {
+		return costs, err
+	}
+	return c.costs(ctx, reader.CostQuestion{ShownBy: before.visible, During: func(p *metasvc.Policy, now int64) quorate.TimeRange {
+		return quorate.TimeRange{Start: now - before[p.ID].General.Milliseconds(), End: now - after[p.ID].General.Milliseconds()}
+	}})
+}
+
+func (c *count) addFindings(ctx context.Context, report *Report, before, after Rules) (err error) {
+	if report.IdleFilters, err = c.idleFilters(ctx, after.filters()); err != nil {
+		return err
+	}
+	if report.Shortened, err = c.shortened(ctx, before, after); err != nil {
+		return err
+	}
+	if report.Lengthened, err = c.shortened(ctx, after, before); err != nil {
+		return err
+	}
+	if report.Separated, err = c.separated(ctx, after, report.Shortened, report.Lengthened); err != nil {
+		return err
+	}
+	report.CutShort, err = c.cutByChange(ctx, before, after, report.Shortened)
+	return err
 }
 
 // Hidden returns what has expired of a tenant and is still stored, with the warnings of the storage.

@@ -7,10 +7,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
+
+// newFor is how long after its creation a tenant may still be getting its first retention.
+const newFor = time.Hour
 
 // Unconfirmed is what files have hidden of a tenant without an operator's consent, during the grace.
 type Unconfirmed struct {
@@ -74,11 +78,10 @@ func (r Reporter) Unconfirmed(ctx context.Context, t metasvc.Tenant, now time.Ti
 	present := RulesOf(m, t)
 	hidden := make([]uint64, len(changes)) // since each change
 	for i, change := range changes {
-		hides, err := c.costs(ctx, reader.CostQuestion{ShownBy: change.before.visible, HiddenBy: present.visible})
-		if err != nil {
+		var err error
+		if hidden[i], err = c.hiddenSince(ctx, change, present); err != nil {
 			return &u, err
 		}
-		hidden[i] = hides.Total().Samples
 	}
 	if slices.Max(hidden) == 0 {
 		return nil, nil
@@ -96,4 +99,21 @@ func (r Reporter) Unconfirmed(ctx context.Context, t metasvc.Tenant, now time.Ti
 		u.Report = &report
 	}
 	return &u, err
+}
+
+// hiddenSince returns the number of samples that the retention before a change would show, and that are hidden.
+// It is 0 for the first retention of a new tenant: its samples expire as they were meant to when they were written.
+func (c *count) hiddenSince(ctx context.Context, change fileChange, present Rules) (uint64, error) {
+	hides, err := c.hidden(ctx, change.before, present)
+	samples := hides.Total().Samples
+	if samples == 0 || change.date > c.tenant.Created+newFor.Milliseconds() {
+		return samples, err
+	}
+	hadSamples, err := c.exists(ctx, reader.CostQuestion{During: func(*metasvc.Policy, int64) quorate.TimeRange {
+		return quorate.TimeRange{Start: math.MinInt64, End: change.date}
+	}})
+	if !hadSamples {
+		return 0, err
+	}
+	return samples, nil
 }
