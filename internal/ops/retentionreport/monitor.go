@@ -15,9 +15,12 @@ import (
 
 const (
 	// Series come and age without a change of the metadata, so each tenant is counted again after a pause.
-	// Within these bounds, the pauses are pauseFactor times as long as the counts of all tenants.
-	minPause, maxPause = 20 * time.Second, time.Hour
-	pauseFactor        = 200
+	// Within these bounds, the pause is pauseFactor times as long as the counts of all tenants. It is never
+	// less than leastFactor times as long, so that many tenants or cold days do not keep a node busy.
+	minPause, maxPause       = 20 * time.Second, time.Hour
+	pauseFactor, leastFactor = 200, 10
+	// turnLength is the time after which the findings are published, and the next tenants are chosen anew.
+	turnLength = time.Second
 	// countTimeout bounds the counts of one tenant. Sealed days are cached, so the next attempt gets further.
 	countTimeout = time.Minute
 	// failingAfter is how long the count of an unconfirmed change may fail before it is a finding without figures.
@@ -48,10 +51,28 @@ type monitored struct {
 	Finding
 	// inputs describes the metadata from which the finding was made.
 	inputs string
-	// due is when it is counted again, by the real clock.
-	due time.Time
+	// counted is when the last count ended, by the real clock, and took is how long it lasted.
+	counted time.Time
+	took    time.Duration
+	// failed means that a part of the last count has failed.
+	failed bool
 	// failing is since when the count of its unconfirmed changes fails, or zero.
 	failing time.Time
+}
+
+// isDue reports whether the tenant's pause is over. round is how long the counts of all tenants take.
+func (s monitored) isDue(round time.Duration) bool {
+	pause := max(minPause, leastFactor*round)
+	if !s.failed {
+		pause = max(pause, min(pauseFactor*round, maxPause))
+	}
+	return time.Since(s.counted) >= pause
+}
+
+// job is a tenant that must be counted.
+type job struct {
+	tenant metasvc.Tenant
+	inputs string
 }
 
 // NewMonitor returns a Monitor that does not run yet.
@@ -71,53 +92,78 @@ func (m *Monitor) Findings() []Finding {
 func (m *Monitor) Run(ctx context.Context) {
 	var version uint64
 	var updated time.Time
+	var unfinished bool
 	for waiting.For(ctx, waiting.ToTick(time.Second)) == nil {
-		if current := m.reporter.Map().Version; current != version || time.Since(updated) >= minPause {
-			m.update(ctx)
+		if current := m.reporter.Map().Version; unfinished || current != version || time.Since(updated) >= minPause {
+			unfinished = m.update(ctx)
 			version, updated = current, time.Now()
 		}
 	}
 }
 
-// update counts the tenants that are due, or whose inputs have changed.
-func (m *Monitor) update(ctx context.Context) {
+// update counts tenants for a turn, and reports whether some are left.
+func (m *Monitor) update(ctx context.Context) (unfinished bool) {
 	cluster := m.reporter.Map()
 	if cluster.Cluster == nil {
-		return
+		return false
 	}
+	jobs := m.plan(cluster)
+	for began := time.Now(); len(jobs) > 0 && time.Since(began) < turnLength; jobs = jobs[1:] {
+		m.known[jobs[0].tenant.ID] = m.count(ctx, jobs[0])
+	}
+	var findings []Finding
+	for _, id := range slices.Sorted(maps.Keys(m.known)) {
+		if f := m.known[id].Finding; f.Unconfirmed != nil || len(f.CutRules) > 0 {
+			findings = append(findings, f)
+		}
+	}
+	m.findings.Store(&findings)
+	return len(jobs) > 0
+}
+
+// plan forgets what is over, and returns the tenants to count: first those that a file has changed, then
+// the other changed ones, and then those that are due.
+func (m *Monitor) plan(cluster *metasvc.Map) []job {
 	groups := make(map[quorate.TenantID][]uint64)
 	for _, g := range cluster.RuleGroups() {
 		groups[g.Tenant] = append(groups[g.Tenant], g.ModIndex)
 	}
+	var round time.Duration
+	for _, state := range m.known {
+		round += state.took
+	}
+	var byFile, changed, due []job
 	known := make(map[quorate.TenantID]monitored)
 	for _, t := range m.tenants() {
 		changes, _ := fileChanges(cluster, t, m.now().UnixMilli())
 		if t.Deleted != 0 || len(changes)+len(groups[t.ID]) == 0 {
 			continue
 		}
-		last, inputs := m.known[t.ID], fmt.Sprint(t.Name, RulesOf(cluster, t), changes, groups[t.ID])
-		if inputs != last.inputs || time.Now().After(last.due) {
-			last = m.count(ctx, t, last)
-			last.inputs = inputs
+		state, next := m.known[t.ID], job{t, fmt.Sprint(t.Name, RulesOf(cluster, t), changes, groups[t.ID])}
+		if len(changes) == 0 {
+			state.Unconfirmed = nil
 		}
-		known[t.ID] = last
+		known[t.ID] = state
+		switch {
+		case next.inputs != state.inputs && len(changes) > 0:
+			byFile = append(byFile, next)
+		case next.inputs != state.inputs:
+			changed = append(changed, next)
+		case state.isDue(round):
+			due = append(due, next)
+		}
 	}
 	m.known = known
-	var findings []Finding
-	for _, id := range slices.Sorted(maps.Keys(known)) {
-		if f := known[id].Finding; f.Unconfirmed != nil || len(f.CutRules) > 0 {
-			findings = append(findings, f)
-		}
-	}
-	m.findings.Store(&findings)
+	return slices.Concat(byFile, changed, due)
 }
 
 // count returns the next state of a tenant. What cannot be counted stays as it was, since the status
 // reports unreadable sets anyway.
-func (m *Monitor) count(ctx context.Context, t metasvc.Tenant, state monitored) monitored {
+func (m *Monitor) count(ctx context.Context, j job) monitored {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
-	state.ID, state.Name = t.ID, t.Name
+	t, state := j.tenant, m.known[j.tenant.ID]
+	state.ID, state.Name, state.inputs = t.ID, t.Name, j.inputs
 	began := time.Now()
 	unconfirmed, err := m.reporter.Unconfirmed(ctx, t, m.now())
 	switch {
@@ -132,10 +178,7 @@ func (m *Monitor) count(ctx context.Context, t metasvc.Tenant, state monitored) 
 	if rulesErr == nil {
 		state.CutRules = rules
 	}
-	pause := minPause
-	if err == nil && rulesErr == nil {
-		pause = max(pause, min(time.Since(began)*time.Duration(pauseFactor*max(len(m.known), 1)), maxPause))
-	}
-	state.due = time.Now().Add(pause)
+	state.counted, state.took = time.Now(), time.Since(began)
+	state.failed = err != nil || rulesErr != nil || unconfirmed != nil && unconfirmed.Report.Failure != nil
 	return state
 }
