@@ -107,3 +107,19 @@ func TestThePreviewOfATenantsRetentionIsATable(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, printed, "tenant     a\nhides now  nothing\n")
 }
+
+func TestAScriptDoesNotWaitForAPreviewThatHangs(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			<-r.Context().Done()
+			return
+		}
+		fmt.Fprint(w, `{"status":"success","data":{"retention":"7d"}}`)
+	}))
+	defer server.Close()
+	var stdout, stderr bytes.Buffer
+	require.NoError(t, run(t.Context(), []string{"ctl", "policies", "alter", "default", "--retention=7d", "--url=" + server.URL}, &stdout, &stderr, exitInTest))
+	require.Contains(t, stdout.String(), "7d")
+	require.Contains(t, stderr.String(), "the effect is not shown")
+}

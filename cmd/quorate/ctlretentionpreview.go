@@ -8,14 +8,19 @@ import (
 	"io"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/base/counttext"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 )
 
-// maxPrintedMetrics is how many of the hidden metrics a preview prints.
-const maxPrintedMetrics = 10
+const (
+	// maxPrintedMetrics is how many of the hidden metrics a preview prints.
+	maxPrintedMetrics = 10
+	// unaskedTimeout is how long a change waits for a preview about which it asks no question.
+	unaskedTimeout = 10 * time.Second
+)
 
 // retentionPreview has the flags of all commands that change a retention.
 type retentionPreview struct {
@@ -101,6 +106,25 @@ func (o retentionOwner) dryRun(ctx context.Context, p process, retention string)
 	return err
 }
 
+// printUnasked prints the effect of another retention, unless that is empty, to standard error. A script's
+// change neither depends on its preview nor waits long for it.
+func (o retentionOwner) printUnasked(ctx context.Context, p process, retention string) error {
+	if retention == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, unaskedTimeout)
+	defer cancel()
+	d, err := o.describe(ctx, p, retention)
+	switch {
+	case err == nil:
+		return d.write(p.stderr)
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		_, err = fmt.Fprintf(p.stderr, "warning: the effect is not shown, because its count takes over %v\n", unaskedTimeout)
+		return err
+	}
+	return nil // the change reports the same error
+}
+
 // confirmRetention prints the effect of another retention to standard error, and asks for confirmation if
 // it is doubtful or would delete samples. An empty one, and 0s, stand for none. It returns the retention to
 // send. The server rejects a doubtful one that nobody has confirmed, as in a script without --yes.
@@ -120,12 +144,12 @@ func (c *retentionPreview) confirmRetention(ctx context.Context, p process, of r
 	if c.NoPreview {
 		previewed = ""
 	}
+	if !asks {
+		return confirmed, of.printUnasked(ctx, p, previewed)
+	}
 	now, err := of.describe(ctx, p, previewed)
 	if err == nil {
 		err = now.write(p.stderr)
-	}
-	if !asks { // a script's change does not depend on its preview, and reports the same errors
-		return confirmed, nil
 	}
 	if err != nil {
 		return "", err
