@@ -118,6 +118,9 @@ func (p *policyExpiry) keepOthers(kept time.Duration, policy *Policy, now int64)
 	}
 }
 
+// HasPurges reports whether a policy has a tenant with a grace.
+func (e *Expiry) HasPurges(policy quorate.PolicyID) bool { return e.policies[policy] != nil }
+
 // IsStale reports whether a grace has ended for a bucket since the time of a mark. Even if the digest
 // is still right, Bucket.IsPurged then needs a newer time.
 func (e *Expiry) IsStale(b *BucketRecord, mark PurgeMark) bool {
