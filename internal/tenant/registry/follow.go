@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"reflect"
 	"slices"
 	"time"
 
@@ -49,8 +48,8 @@ type Follower struct {
 	ignored, warnings []string
 	// nameDoubts are the logged doubts about the names of tenants.
 	nameDoubts []string
-	// last is the content of the file at the last pass.
-	last File
+	// last is the content of the file at the last pass, if it was complete.
+	last string
 	// patternWarnings are the logged warnings about selectors and patterns.
 	patternWarnings []string
 }
@@ -89,8 +88,7 @@ func (f *Follower) pass(ctx context.Context) (settled bool, _ error) {
 	path := f.Path()
 	file, err := ReadFile(path)
 	refused := err != nil
-	last := f.last
-	if f.last = file; file.Complete && !reflect.DeepEqual(file, last) {
+	if !f.isSteady(file) {
 		return false, f.lastError // it may be half written, and would then remove the rest
 	}
 	if !refused {
@@ -114,6 +112,17 @@ func (f *Follower) pass(ctx context.Context) (settled bool, _ error) {
 	}
 	f.lastError, f.logged = err, lasts
 	return false, err
+}
+
+// isSteady reports false for a complete file until a second pass has read the same.
+func (f *Follower) isSteady(file File) bool {
+	if !file.Complete {
+		f.last = ""
+		return true
+	}
+	last := f.last
+	f.last = file.String()
+	return f.last == last
 }
 
 // apply brings the cluster into the state of a file, and records which settings are the file's.

@@ -45,7 +45,9 @@ func (f *followed) passOnce(content string) (settled bool) {
 
 func (f *followed) write(content string) {
 	f.t.Helper()
-	require.True(f.t, f.passOnce(content) || f.passOnce(content))
+	if !f.passOnce(content) {
+		require.True(f.t, f.passOnce(content))
+	}
 }
 
 func (f *followed) acme() metasvc.Tenant {
