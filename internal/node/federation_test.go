@@ -42,8 +42,9 @@ func startFederated(t *testing.T) *federated {
 	t.Helper()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
-	f := &federated{now: testserver.Now().Truncate(time.Second), chance: rand.New(rand.NewPCG(testsize.Seed(t, 1), 2))}
+	f := &federated{chance: rand.New(rand.NewPCG(testsize.Seed(t, 1), 2))}
 	f.Node = startNode(t, s)
+	f.now = testserver.Now().Truncate(time.Second) // the start may wait for minutes, and /federate looks back only five
 	for tenant, names := range map[string][]string{
 		"east":  {"Zone", "job", "site"},
 		"north": {"__scheme__", "job"},
