@@ -2,6 +2,7 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/util/annotations"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
@@ -42,7 +44,12 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 				event(t)
 				for range queries {
 					q, ctx := h.histogramQuery(), pick(h.rng, t.Context(), queryctx.WithoutCache(t.Context()))
-					seen.compare(t, q, compacted(with.run(ctx, t, h.rig, q)), compacted(q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)))
+					oracle := func(q query) evaluated { return q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without) }
+					got, want := with.run(ctx, t, h.rig, q), oracle(q)
+					if resetConflict(got) == "" && !q.hasStepWithResetConflict(want, oracle) {
+						delete(want.Warnings, resetConflict(want))
+					}
+					seen.compare(t, q, compacted(got), compacted(want))
 				}
 			}
 		})
@@ -239,4 +246,29 @@ func (h *histogramHistory) histogramQuery() query {
 	}
 	q.text = strings.ReplaceAll(pick(rng, forms...), "$", call)
 	return q
+}
+
+// resetConflict returns the key of a result's warning about conflicting counter resets, or "".
+func resetConflict(e evaluated) string {
+	for key, warning := range e.Warnings {
+		if errors.Is(warning, annotations.HistogramCounterResetCollisionWarning) {
+			return key
+		}
+	}
+	return ""
+}
+
+// hasStepWithResetConflict reports whether a query's warning about counter resets also comes with one of its
+// steps alone. If not, Prometheus has compared the first sample of a window with one of the step before.
+// A kernel need not have read that sample, as after the end of a bucket.
+func (q query) hasStepWithResetConflict(whole evaluated, oracle func(query) evaluated) bool {
+	if resetConflict(whole) == "" {
+		return false
+	}
+	for at := q.start; at <= q.end; at += max(q.step, 1) {
+		if resetConflict(oracle(query{text: q.text, start: at, end: at})) != "" {
+			return true
+		}
+	}
+	return false
 }
