@@ -220,16 +220,15 @@ func (a *setAPI) replicas(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var warnings []string
 	broken, err := strconv.ParseBool(cmp.Or(r.FormValue("broken"), "false"))
 	if err != nil {
-		warnings = []string{"all replicas are listed, because broken is neither true nor false"}
+		return nil, quorate.Errorf(quorate.Invalid, "broken %q is neither true nor false", r.FormValue("broken"))
 	}
 	list := a.cluster.gatherReplicas(r.Context(), set, func(s *metasvc.ReplicaSet) bool { return node == (quorate.NodeID{}) || isOn(s, node) })
 	list = slices.DeleteFunc(list, func(l Replica) bool {
 		return node != (quorate.NodeID{}) && l.on != node || broken && l.Broken == ""
 	})
-	return warned{append([]Replica{}, list...), warnings}, nil
+	return append([]Replica{}, list...), nil
 }
 
 // isOn reports whether a node has, will have or had a replica of a set.

@@ -77,7 +77,7 @@ func (a *setAPI) clusterSets(r *http.Request) (any, error) {
 	}
 	bucket := r.FormValue("bucket")
 	if _, err := parseNumber[quorate.BucketID](r, "bucket"); bucket != "" && err != nil {
-		return warned{[]Set{}, []string{err.Error()}}, nil //nolint:nilerr // releases answer that no set matches
+		return nil, err
 	}
 	var wanted func(*metasvc.ReplicaSet) bool
 	if bucket != "" || node != (quorate.NodeID{}) {
