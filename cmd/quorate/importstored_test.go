@@ -60,9 +60,14 @@ func tool(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-func (s *site) ctl(t *testing.T, args ...string) string {
+// ctl runs a command that must succeed. After a restart, a recovery must wait for the first heartbeat.
+func (s *site) ctl(t *testing.T, args ...string) (out string) {
 	t.Helper()
-	out, err := tool(t, append(append([]string{"ctl"}, args...), "--url="+s.Admin)...)
+	var err error
+	testwait.For(t, "the first heartbeat", func() bool {
+		out, err = tool(t, append(append([]string{"ctl"}, args...), "--url="+s.Admin)...)
+		return err == nil || !strings.Contains(err.Error(), "no heartbeats yet")
+	})
 	require.NoError(t, err, out)
 	return out
 }
