@@ -491,6 +491,9 @@ func isCopyOf(identity uint64, encoded []byte, decoded *sample) bool {
 	if wire.HasIdentityButForHint(encoded, identity) {
 		return true
 	}
+	if hasOverflowingGaps(decoded) {
+		return false
+	}
 	for _, maxEmpty := range []int{0, 2} {
 		var compact []byte
 		if decoded.H != nil {

@@ -66,6 +66,19 @@ func TestHistogramsWhoseBucketsAreFarApartAreFlushed(t *testing.T) {
 	require.Equal(t, want, r.dumpNow(1)[1].samples[`{__name__="a"}`])
 }
 
+func TestAConflictWithBucketsWhoseGapOverflowsIsRejected(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 100))
+	defer r.shard.Close()
+	series := canonical("__name__", "a")
+	far := &histogram.Histogram{Count: 2, PositiveSpans: []histogram.Span{{Length: 1}, {Offset: math.MaxInt32}, {Offset: 1, Length: 1}}, PositiveBuckets: []int64{1, 0}}
+	b := batchOf(1, 1)
+	b.histogram(series, 1, 0, &histogram.Histogram{}, nil)
+	b.histogram(series, 1, 0, far, nil)
+	b.histogram(series, 1, 0, nil, far.ToFloat(nil))
+	r.write(&b.Batch)
+	require.Equal(t, map[int64]string{1: describe(sample{H: &histogram.Histogram{}})}, r.dumpNow(1)[1].samples[`{__name__="a"}`])
+}
+
 func TestExtremeSamplesAreFlushedAndSealed(t *testing.T) {
 	dirs := t.TempDir
 	rapid.Check(t, func(t *rapid.T) {

@@ -2,6 +2,7 @@ package tsdbshard
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -75,4 +76,24 @@ func equalHistograms(a, b *sample) bool {
 		return isGauge(a.FH.CounterResetHint) == isGauge(b.FH.CounterResetHint) && a.FH.Copy().Compact(0).Equals(b.FH.Copy().Compact(0))
 	}
 	return false
+}
+
+// hasOverflowingGaps reports whether the gap between two buckets of a histogram may exceed an int32. Logs of
+// older releases may have such a one. Prometheus' Compact panics on it, which in Apply would stop all replicas.
+func hasOverflowingGaps(s *sample) bool {
+	if s.H != nil {
+		return max(widthOf(s.H.PositiveSpans), widthOf(s.H.NegativeSpans)) > math.MaxInt32
+	}
+	return max(widthOf(s.FH.PositiveSpans), widthOf(s.FH.NegativeSpans)) > math.MaxInt32
+}
+
+// widthOf returns the number of indexes from the start of the first span to the end of the last.
+func widthOf(spans []histogram.Span) (width int64) {
+	for i, span := range spans {
+		if i > 0 {
+			width += int64(span.Offset)
+		}
+		width += int64(span.Length)
+	}
+	return width
 }
