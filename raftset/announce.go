@@ -8,8 +8,8 @@ import (
 
 // announce tells the other members of the metadata group that an entry of this leader is
 // committed. The library says so with the next entry, or up to a second later. Requests at
-// other nodes wait for that, because a node reads the metadata from its own replica. Nobody
-// waits for the followers of other sets.
+// other nodes wait for that, because a node reads the metadata from its own replica. The
+// followers of other sets are told when a read waits for one (giveReadIndex).
 func (g *Group) announce(entry *raft.Log) {
 	if g.set != quorate.MetaReplicaSet {
 		return
@@ -21,7 +21,9 @@ func (g *Group) announce(entry *raft.Log) {
 
 // sendCommit implements transport.
 func (t *peerTransport) sendCommit(entry position) {
-	t.announced.Store(&entry)
+	for last := t.announced.Load(); last == nil || entry.after(*last); last = t.announced.Load() {
+		t.announced.CompareAndSwap(last, &entry)
+	}
 	for _, s := range t.group.roster.latest().servers {
 		t.tellCommit(s.Member)
 	}

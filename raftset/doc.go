@@ -35,7 +35,8 @@
 //     after the call began, a majority of the voters has confirmed the leader's
 //     term. No clock takes part, unless HostConfig.ReadLease is set. Then it is
 //     enough that a majority has promised to elect nobody else at that moment.
-//     A replica keeps its promises across a restart.
+//     A replica keeps its promises across a restart. ConfirmReads gives the
+//     same to a follower, which first applies the leader's commit index.
 //  9. Nothing of a replica is deleted here except the log before a published
 //     manifest. Remove renames.
 //  10. A replica accepts only messages that name it and come from the node on

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -35,6 +36,9 @@ type Group struct {
 	yield     yield
 	opened    time.Time
 	openedIn  uint64 // the term that the replica was in then
+	readPause atomic.Pointer[readPause]
+	// followersRead means that this replica has given a read index.
+	followersRead atomic.Bool
 
 	// turn has room for the one change of members or of leader that is under way.
 	turn      chan struct{}

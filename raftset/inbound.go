@@ -36,6 +36,7 @@ func (h *Host) deliver(from quorate.NodeID, message []byte, answer func([]byte))
 	}
 	if r.kind == askTerms {
 		terms := response{terms: h.terms(r.seats), slowDisk: h.slowWrites.Load() > 0}
+		terms.readIndexes = h.readIndexes(from, r.seats, terms.terms)
 		answer(terms.encode())
 		return nil
 	}

@@ -39,6 +39,8 @@ type machine struct {
 	index atomic.Uint64
 	term  atomic.Uint64
 	bytes atomic.Int64
+	// through is index, or that of a configuration that was applied after it.
+	through atomic.Uint64
 	// stored is how far bytes will be when all that was appended to the log is
 	// applied.
 	stored *atomic.Int64
@@ -103,10 +105,17 @@ func (m *machine) apply(logs []*raft.Log) error {
 			return fmt.Errorf("apply entry %d: %w", l.Index, err)
 		}
 	}
+	m.through.Store(logs[len(logs)-1].Index)
 	m.proposer.group.announce(logs[len(logs)-1])
 	clear(m.entries)
 	m.news.tell()
 	return nil
+}
+
+// hasApplied reports whether the log is applied up to an index, and includes a command of a term or
+// a later one.
+func (m *machine) hasApplied(p position) bool {
+	return m.through.Load() >= p.index && m.term.Load() >= p.term
 }
 
 func (m *machine) applyEntries() (results [][]any, err error) {
@@ -164,6 +173,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	}
 	m.index.Store(now.index)
 	m.term.Store(now.term)
+	m.through.Store(now.index)
 	m.catchUp.applied(now.index)
 	// The log that the manifest replaces is gone, with what was not applied of
 	// it.

@@ -29,12 +29,13 @@ type metrics struct {
 	flushSeconds prometheus.Histogram
 
 	// Confirmed reads by what confirmed them.
-	byLease, byRound prometheus.Counter
-	rounds           prometheus.Counter
-	refusals         prometheus.Counter
-	installs         prometheus.Counter
-	yields           prometheus.Counter
-	transfers        *prometheus.CounterVec
+	byLease, byRound, byReadIndex prometheus.Counter
+	readFallbacks                 prometheus.Counter
+	rounds                        prometheus.Counter
+	refusals                      prometheus.Counter
+	installs                      prometheus.Counter
+	yields                        prometheus.Counter
+	transfers                     *prometheus.CounterVec
 }
 
 // latencyBuckets reach from a proposal in memory to a disk about to be called
@@ -45,7 +46,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	set := new(instruments.Set)
 	proposals := set.CounterVec("quorate_raft_proposals_total", "Proposed commands by outcome: applied, rejected (not the leader, or stopped), overloaded (queue full), unknown.", "outcome")
 	confirmed := set.CounterVec("quorate_raft_confirmed_reads_total",
-		"Confirmed reads of sets with several voters, by what confirmed them: lease (promises that a majority had given before), round (a majority was asked).", "by")
+		"Confirmed reads of sets with several voters, by what confirmed them: lease (promises that a majority had given before), round (a majority was asked), read_index (a follower asked this leader, and read its own replica).", "by")
 	m := &metrics{
 		groups:      set.Gauge("quorate_raft_groups", "Replicas that are open on this node, broken ones included."),
 		quiet:       set.Gauge("quorate_raft_quiet_groups", "Open replicas that have had no write lately, and share one timer."),
@@ -68,8 +69,11 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		flushes:      set.CounterVec("quorate_raft_flushes_total", "Flushes by outcome: published, empty (nothing new), failed.", "outcome"),
 		flushSeconds: set.Histogram("quorate_raft_flush_seconds", "Time to persist a frozen state and publish its manifest.", prometheus.ExponentialBuckets(.001, 4, 9)),
 
-		byLease:   confirmed.WithLabelValues("lease"),
-		byRound:   confirmed.WithLabelValues("round"),
+		byLease:     confirmed.WithLabelValues("lease"),
+		byRound:     confirmed.WithLabelValues("round"),
+		byReadIndex: confirmed.WithLabelValues("read_index"),
+		readFallbacks: set.Counter("quorate_raft_read_fallbacks_total",
+			"Reads of a replica here that were left to the leader, because the replica lagged or got no confirmation in time. Each begins a pause of such reads."),
 		rounds:    set.Counter("quorate_raft_quorum_rounds_total", "Messages sent to other nodes to confirm reads, each for all sets and reads that waited."),
 		refusals:  set.Counter("quorate_raft_refused_messages_total", "Messages that another member refused, or answered in a way that was not understood."),
 		installs:  set.Counter("quorate_raft_installed_manifests_total", "Manifests that this node's leaders installed on members that lagged behind the log."),

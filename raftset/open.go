@@ -273,6 +273,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 	}
 	g.machine.index.Store(m.index)
 	g.machine.term.Store(m.term)
+	g.machine.through.Store(m.index)
 	if err := g.startRaft(o, h.raftConfig(o.local, logger)); err != nil {
 		cancel()
 		return nil, errors.Join(err, g.transport.Close())

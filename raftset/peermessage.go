@@ -40,8 +40,9 @@ const (
 	entryData       = 3
 	entryExtensions = 4
 
-	seatSet     = 1
-	seatReplica = 2
+	seatSet      = 1
+	seatReplica  = 2
+	seatFollower = 3
 )
 
 const (
@@ -103,10 +104,12 @@ type request struct {
 type seat struct {
 	set     quorate.ReplicaSetID
 	replica quorate.ReplicaID
+	// follower is the asker's replica if it wants a read index, and otherwise 0.
+	follower quorate.ReplicaID
 }
 
 func (r *request) encode() []byte {
-	room := numbersLen + len(r.payload) + len(r.servers) + len(r.seats)*2*(1+binary.MaxVarintLen64)
+	room := numbersLen + len(r.payload) + len(r.servers) + len(r.seats)*3*(1+binary.MaxVarintLen64)
 	for i := range r.entries {
 		room += numbersLen + len(r.entries[i].Data) + len(r.entries[i].Extensions)
 	}
@@ -127,8 +130,10 @@ func (r *request) encode() []byte {
 	b = nodeproto.AppendBytes(b, requestServers, r.servers)
 	b = nodeproto.AppendUint(b, requestConfiguration, r.configurationIndex)
 	for _, s := range r.seats {
-		b = nodeproto.AppendLength(b, requestSeat, nodeproto.SizeUint(seatSet, uint64(s.set))+nodeproto.SizeUint(seatReplica, uint64(s.replica)))
+		b = nodeproto.AppendLength(b, requestSeat, nodeproto.SizeUint(seatSet, uint64(s.set))+nodeproto.SizeUint(seatReplica, uint64(s.replica))+
+			nodeproto.SizeUint(seatFollower, uint64(s.follower)))
 		b = nodeproto.AppendUint(nodeproto.AppendUint(b, seatSet, uint64(s.set)), seatReplica, uint64(s.replica))
+		b = nodeproto.AppendUint(b, seatFollower, uint64(s.follower))
 	}
 	return sealMessage(b)
 }
@@ -242,6 +247,8 @@ func readSeat(message *nodeproto.Reader) (s seat) {
 			s.set = quorate.ReplicaSetID(r.Uint())
 		case seatReplica:
 			s.replica = quorate.ReplicaID(r.Uint())
+		case seatFollower:
+			s.follower = quorate.ReplicaID(r.Uint())
 		default: // of a newer version
 		}
 	}

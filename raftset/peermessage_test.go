@@ -74,7 +74,7 @@ func exampleMessages(t testing.TB) map[string][]byte {
 		"election":  e(askElection).electionRequest(7),
 		"prepare":   e(askPrepare).prepareRequest(7, 1000, 5, []byte("payload")),
 		"install":   install,
-		"terms":     termsRequest([]seat{{300, 2}, {301, 9}}),
+		"terms":     termsRequest([]seat{{300, 2, 0}, {301, 9, 4}}),
 	}
 }
 
@@ -176,9 +176,9 @@ func TestAnswersAreReadAsWritten(t *testing.T) {
 			t.Errorf("%T %+v is read as %+v, %v", want, want, got, err)
 		}
 	}
-	terms := (&response{terms: []uint64{5, 1 << 40, 0}}).encode()
+	terms := (&response{terms: []uint64{5, 1 << 40, 0}, readIndexes: []uint64{0, 300, 0}}).encode()
 	wantGenerated(t, terms)
-	if m, err := openReply(terms); err != nil || !slices.Equal(m.terms, []uint64{5, 1 << 40, 0}) {
+	if m, err := openReply(terms); err != nil || !slices.Equal(m.terms, []uint64{5, 1 << 40, 0}) || !slices.Equal(m.readIndexes, []uint64{0, 300, 0}) {
 		t.Errorf("terms are read as %+v, %v", m, err)
 	}
 	tooLong, err := reply(&heartbeatAnswer{span: maxPromise + time.Millisecond})

@@ -14,17 +14,18 @@ import (
 
 // The fields of nodeproto.RaftResponse behind its checksum.
 const (
-	responseVerdict   = 2
-	responseReason    = 3
-	responseTerm      = 4
-	responseSuccess   = 5
-	responseLastIndex = 6
-	responseNoBackoff = 7
-	responsePromise   = 8
-	responseTerms     = 9
-	responseRollCall  = 10
-	responseCommitted = 11
-	responseSlowDisk  = 12
+	responseVerdict     = 2
+	responseReason      = 3
+	responseTerm        = 4
+	responseSuccess     = 5
+	responseLastIndex   = 6
+	responseNoBackoff   = 7
+	responsePromise     = 8
+	responseTerms       = 9
+	responseRollCall    = 10
+	responseCommitted   = 11
+	responseSlowDisk    = 12
+	responseReadIndexes = 13
 )
 
 // verdict says how a message was met. The numbers are those of
@@ -79,22 +80,23 @@ func (v verdict) String() string {
 // response is an answer to a message. Which fields it has depends on what was asked;
 // nodeproto.RaftResponse says what they mean.
 type response struct {
-	verdict   verdict
-	reason    string
-	term      uint64
-	success   bool
-	lastIndex uint64
-	noBackoff bool
-	promise   uint64 // in milliseconds
-	committed uint64
-	terms     []uint64
-	slowDisk  bool
-	rollCall  []byte // an encoded nodeproto.RollCall
+	verdict     verdict
+	reason      string
+	term        uint64
+	success     bool
+	lastIndex   uint64
+	noBackoff   bool
+	promise     uint64 // in milliseconds
+	committed   uint64
+	terms       []uint64
+	slowDisk    bool
+	rollCall    []byte // an encoded nodeproto.RollCall
+	readIndexes []uint64
 }
 
 func (r *response) encode() []byte {
 	const numbers = 64
-	b := append(make([]byte, 0, numbers+len(r.reason)+len(r.terms)*5), make([]byte, checksumLen)...)
+	b := append(make([]byte, 0, numbers+len(r.reason)+(len(r.terms)+len(r.readIndexes))*5), make([]byte, checksumLen)...)
 	b = nodeproto.AppendUint(b, responseVerdict, uint64(r.verdict))
 	b = nodeproto.AppendBytes(b, responseReason, r.reason)
 	b = nodeproto.AppendUint(b, responseTerm, r.term)
@@ -102,19 +104,27 @@ func (r *response) encode() []byte {
 	b = nodeproto.AppendUint(b, responseLastIndex, r.lastIndex)
 	b = nodeproto.AppendBool(b, responseNoBackoff, r.noBackoff)
 	b = nodeproto.AppendUint(b, responsePromise, r.promise)
-	if len(r.terms) > 0 {
-		length := 0
-		for _, term := range r.terms {
-			length += protowire.SizeVarint(term)
-		}
-		b = nodeproto.AppendLength(b, responseTerms, length)
-		for _, term := range r.terms {
-			b = protowire.AppendVarint(b, term)
-		}
-	}
+	b = appendPacked(b, responseTerms, r.terms)
 	b = nodeproto.AppendBytes(b, responseRollCall, r.rollCall)
 	b = nodeproto.AppendUint(b, responseCommitted, r.committed)
-	return sealMessage(nodeproto.AppendBool(b, responseSlowDisk, r.slowDisk))
+	b = nodeproto.AppendBool(b, responseSlowDisk, r.slowDisk)
+	return sealMessage(appendPacked(b, responseReadIndexes, r.readIndexes))
+}
+
+// appendPacked appends a repeated field of numbers, unless there are none.
+func appendPacked(b []byte, field protowire.Number, numbers []uint64) []byte {
+	if len(numbers) == 0 {
+		return b
+	}
+	length := 0
+	for _, n := range numbers {
+		length += protowire.SizeVarint(n)
+	}
+	b = nodeproto.AppendLength(b, field, length)
+	for _, n := range numbers {
+		b = protowire.AppendVarint(b, n)
+	}
+	return b
 }
 
 // heartbeatAnswer is the library's answer to a heartbeat, and what raftset adds to it.
@@ -187,6 +197,8 @@ func openReply(message []byte) (*response, error) {
 			m.slowDisk = r.Bool()
 		case responseTerms:
 			m.terms = r.AppendUints(m.terms)
+		case responseReadIndexes:
+			m.readIndexes = r.AppendUints(m.readIndexes)
 		case responseRollCall:
 			m.rollCall = r.Bytes()
 		default: // of a newer version

@@ -422,19 +422,19 @@ func (t *peerTransport) confirmQuorum(ctx context.Context, term uint64) error {
 	if needed <= 0 {
 		return nil
 	}
-	agreed := make(chan bool, asked)
+	questions := make([]question, 0, asked)
 	for _, s := range servers {
 		if s.suffrage == raft.Voter && s.Replica != g.local.Replica {
-			g.host.rounds.ask(s.Node, question{seat: seat{set: g.set, replica: s.Replica}, term: term, answer: agreed})
+			questions = append(questions, question{node: s.Node, seat: seat{set: g.set, replica: s.Replica}, term: term})
 		}
 	}
-	for ; needed > 0; asked-- {
+	for ballots := g.host.rounds.ask(questions); needed > 0; asked-- {
 		if asked < needed {
 			return quorate.Errorf(quorate.Unavailable, "set %d: no quorum of %d voters confirmed term %d", g.set, all, term)
 		}
 		select {
-		case yes := <-agreed:
-			if yes {
+		case b := <-ballots:
+			if b.agrees {
 				needed--
 			}
 		case <-ctx.Done():

@@ -58,12 +58,12 @@ func (p *progress) knows(term uint64, replica quorate.ReplicaID, committed uint6
 	}
 }
 
-// tell reports whether a member has a committed entry and was not told so yet. It then counts as told.
+// tell reports whether a member has a committed entry and does not know so yet. It then counts as told.
 func (p *progress) tell(replica quorate.ReplicaID, committed position) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.peers[replica]
-	if committed.term != p.term || s.match < committed.index || s.told >= committed.index {
+	if committed.term != p.term || s.match < committed.index || max(s.told, s.committed) >= committed.index {
 		return false
 	}
 	s.told = committed.index

@@ -1,6 +1,10 @@
 package raftset
 
-import "context"
+import (
+	"context"
+
+	"github.com/quorate/quorate"
+)
 
 // ConfirmRead returns nil when a read of the local state machine is
 // linearizable: the read sees every write that was acknowledged before
@@ -28,11 +32,37 @@ func (g *Group) ConfirmRead(ctx context.Context) (uint64, error) {
 			return 0, err
 		}
 	}
+	var committed uint64
+	if g.followersRead.Load() {
+		// A follower may have applied an entry sooner than this replica, and shown it to a reader.
+		committed = g.raft.CommitIndex()
+	}
 	if err := g.transport.confirmQuorum(ctx, term); err != nil {
 		return 0, err
 	}
-	if now, leader := g.Leadership(); !leader || now != term {
-		return 0, g.refusal()
+	if err := g.awaitAsLeader(ctx, term, committed); err != nil {
+		return 0, err
 	}
 	return term, nil
+}
+
+// awaitAsLeader returns nil if the replica still leads in a term, and has applied an index.
+func (g *Group) awaitAsLeader(ctx context.Context, term, index uint64) error {
+	for news := (<-chan struct{})(nil); ; news = g.news.wait() {
+		applied := g.machine.hasApplied(position{index: index})
+		switch now, leader := g.Leadership(); {
+		case !leader || now != term:
+			return g.refusal()
+		case applied:
+			return nil
+		case news == nil: // most reads never ask for news
+			continue
+		}
+		select {
+		case <-news:
+		case <-g.guard.halted:
+		case <-ctx.Done():
+			return quorate.Errorf(quorate.Unavailable, "set %d: waiting for entry %d to be applied: %w", g.set, index, ctx.Err())
+		}
+	}
 }

@@ -133,10 +133,8 @@ func TestProtocol24AnAnswerIsToAQuestionAskedBeforeItsMessageLeft(t *testing.T) 
 	}
 	r := &rounds{messenger: m, timeout: time.Second, metrics: metrics, nodes: make(map[quorate.NodeID]*round)}
 	node := member(2).Node
-	ask := func(set quorate.ReplicaSetID, term uint64) chan bool {
-		answer := make(chan bool, 1)
-		r.ask(node, question{seat: seat{set: set, replica: 2}, term: term, answer: answer})
-		return answer
+	ask := func(set quorate.ReplicaSetID, term uint64) <-chan ballot {
+		return r.ask([]question{{node: node, seat: seat{set: set, replica: 2}, term: term}})
 	}
 	early := ask(1, 5)
 	late, again, elsewhere, outdated := ask(1, 5), ask(1, 5), ask(9, 7), ask(9, 6)
@@ -144,7 +142,7 @@ func TestProtocol24AnAnswerIsToAQuestionAskedBeforeItsMessageLeft(t *testing.T) 
 		t.Fatalf("%d messages are under way, want 1", n)
 	}
 	m.held[0](termsReply(5), nil)
-	if !<-early {
+	if !(<-early).agrees {
 		t.Error("the first question got no for an answer")
 	}
 	select {
@@ -152,11 +150,11 @@ func TestProtocol24AnAnswerIsToAQuestionAskedBeforeItsMessageLeft(t *testing.T) 
 		t.Fatal("a question got the answer to a message that was sent before it was asked")
 	default:
 	}
-	if got := m.seats(t, 1); len(m.sent) != 2 || fmt.Sprint(got) != fmt.Sprint([]seat{{1, 2}, {9, 2}}) {
+	if got := m.seats(t, 1); len(m.sent) != 2 || fmt.Sprint(got) != fmt.Sprint([]seat{{1, 2, 0}, {9, 2, 0}}) {
 		t.Fatalf("%d messages, the second asks for %v", len(m.sent), got)
 	}
 	m.held[1](termsReply(5, 7), nil)
-	if !<-late || !<-again || !<-elsewhere || <-outdated {
+	if !(<-late).agrees || !(<-again).agrees || !(<-elsewhere).agrees || (<-outdated).agrees {
 		t.Error("a question of the second round got the wrong answer")
 	}
 	for name, answer := range map[string]struct {
@@ -174,7 +172,7 @@ func TestProtocol24AnAnswerIsToAQuestionAskedBeforeItsMessageLeft(t *testing.T) 
 		last := len(m.held)
 		asked := ask(1, 5)
 		m.held[last](answer.bytes, answer.err)
-		if <-asked {
+		if (<-asked).agrees {
 			t.Errorf("%s counts as agreement", name)
 		}
 	}
@@ -211,7 +209,7 @@ func TestReadersShareTheirRounds(t *testing.T) {
 func TestTermsAreThoseOfRunningReplicas(t *testing.T) {
 	h, g, l := start(t, HostConfig{Dir: t.TempDir()})
 	term, _ := g.Leadership()
-	seats := []seat{{testSet, testReplica}, {testSet, 4}, {otherSet, testReplica}}
+	seats := []seat{{testSet, testReplica, 0}, {testSet, 4, 0}, {otherSet, testReplica, 0}}
 	if got := h.terms(seats); fmt.Sprint(got) != fmt.Sprint([]uint64{term, 0, 0}) {
 		t.Errorf("terms are %v, want only the first, %d", got, term)
 	}

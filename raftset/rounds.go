@@ -23,37 +23,59 @@ type rounds struct {
 
 // round is what is asked of one node.
 type round struct {
+	node     quorate.NodeID
 	underway bool
 	waiting  []question
 }
 
-// question is whether a replica is still in a term.
+// question is whether a replica is still in a term. If its seat names a follower, the replica must
+// also lead, and give a read index.
 type question struct {
 	seat
-	term   uint64
-	answer chan<- bool // with room for it
+	node quorate.NodeID
+	term uint64
+	// read is the asker's number for the question's read. The ballot repeats it.
+	read    int
+	ballots chan<- ballot // set by ask
 }
 
-// ask puts a question to a node.
-func (r *rounds) ask(node quorate.NodeID, q question) {
+// ballot is the answer to a question.
+type ballot struct {
+	read      int
+	agrees    bool
+	readIndex uint64
+}
+
+// ask puts questions to their nodes, in one message to each. The channel gets a ballot for each
+// question, and need not be read.
+func (r *rounds) ask(questions []question) <-chan ballot {
+	if len(questions) == 0 {
+		return nil
+	}
+	ballots := make(chan ballot, len(questions))
+	var idle []*round
 	r.mu.Lock()
-	n := r.nodes[node]
-	if n == nil {
-		n = &round{}
-		r.nodes[node] = n
+	for _, q := range questions {
+		n := r.nodes[q.node]
+		if n == nil {
+			n = &round{node: q.node}
+			r.nodes[q.node] = n
+		}
+		q.ballots = ballots
+		n.waiting = append(n.waiting, q)
+		if !n.underway {
+			n.underway, idle = true, append(idle, n)
+		}
 	}
-	n.waiting = append(n.waiting, q)
-	if n.underway {
-		r.mu.Unlock()
-		return
-	}
-	n.underway = true
 	r.mu.Unlock()
-	r.send(node, n)
+	for _, n := range idle {
+		r.send(n)
+	}
+	return ballots
 }
 
 // send starts a round with all questions that wait, or ends it if none does.
-func (r *rounds) send(node quorate.NodeID, n *round) {
+func (r *rounds) send(n *round) {
 	r.mu.Lock()
 	asked := n.waiting
 	n.waiting = nil
@@ -71,17 +93,17 @@ func (r *rounds) send(node quorate.NodeID, n *round) {
 		}
 	}
 	r.metrics.rounds.Inc()
-	r.messenger.Send(node, LaneControl, termsRequest(seats), r.timeout, func(answer []byte, err error) {
-		terms := readRound(answer, err, len(seats))
+	r.messenger.Send(n.node, LaneControl, termsRequest(seats), r.timeout, func(answer []byte, err error) {
+		m := readRound(answer, err, len(seats))
 		for _, q := range asked {
-			q.answer <- terms != nil && terms[place[q.seat]] == q.term
+			q.ballots <- q.ballotIn(m, place[q.seat])
 		}
-		r.send(node, n)
+		r.send(n)
 	})
 }
 
-// readRound returns the terms that a node answered, or nil.
-func readRound(answer []byte, err error, n int) []uint64 {
+// readRound returns what a node answered about n seats, or nil.
+func readRound(answer []byte, err error, n int) *response {
 	if err != nil {
 		return nil
 	}
@@ -89,7 +111,19 @@ func readRound(answer []byte, err error, n int) []uint64 {
 	if err != nil || len(m.terms) != n {
 		return nil
 	}
-	return m.terms
+	return m
+}
+
+// ballotIn finds the question's ballot at a place of an answer, which may be nil.
+func (q *question) ballotIn(m *response, place int) ballot {
+	b := ballot{read: q.read, agrees: m != nil && m.terms[place] == q.term}
+	if b.agrees && q.follower != 0 {
+		if len(m.readIndexes) == len(m.terms) { // 0.5.0 gives none
+			b.readIndex = m.readIndexes[place]
+		}
+		b.agrees = b.readIndex != 0
+	}
+	return b
 }
 
 // terms answers another node's round. Raft sets a replica's term before it
@@ -103,9 +137,12 @@ func (h *Host) terms(seats []seat) []uint64 {
 			continue
 		}
 		term := g.raft.CurrentTerm()
-		if !g.guard.over() && g.gate.isOpen() {
+		if g.takesPart() {
 			terms[i] = term
 		}
 	}
 	return terms
 }
+
+// takesPart reports whether the replica runs, and is neither held nor unchecked.
+func (g *Group) takesPart() bool { return !g.guard.over() && g.gate.isOpen() }

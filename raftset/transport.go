@@ -25,6 +25,8 @@ type transport interface {
 	// quorum's promises to the leader of term last (PROTOCOL 24). The library's
 	// VerifyLeader also counts older messages. Errors are of kind Unavailable.
 	confirmQuorum(ctx context.Context, term uint64) error
+	// hasLease reports whether a quorum's promises to the leader of term last now.
+	hasLease(term uint64) bool
 	// sendCommit tells the other members that an entry of this leader's term is committed.
 	// It does not wait.
 	sendCommit(entry position)

@@ -484,9 +484,11 @@ func (x *Entry) GetExtensions() []byte {
 
 // Seat is one replica of a set.
 type Seat struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Set           uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
-	Replica       uint64                 `protobuf:"varint,2,opt,name=replica,proto3" json:"replica,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Set     uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
+	Replica uint64                 `protobuf:"varint,2,opt,name=replica,proto3" json:"replica,omitempty"`
+	// The sender's own replica, if it asks this one for a read index (RaftResponse.read_indexes).
+	Follower      uint64 `protobuf:"varint,3,opt,name=follower,proto3" json:"follower,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -535,6 +537,13 @@ func (x *Seat) GetReplica() uint64 {
 	return 0
 }
 
+func (x *Seat) GetFollower() uint64 {
+	if x != nil {
+		return x.Follower
+	}
+	return 0
+}
+
 // RaftResponse answers a RaftRequest.
 type RaftResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -565,7 +574,11 @@ type RaftResponse struct {
 	CommitIndex uint64 `protobuf:"varint,11,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
 	// To TERMS: a write of some replica there has taken half of the stall timeout so far.
 	// A node whose own disk hangs does not count on that node to take over.
-	SlowDisk      bool `protobuf:"varint,12,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	SlowDisk bool `protobuf:"varint,12,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	// To TERMS, if a seat names a follower: a number for each seat. For such a seat, it is the
+	// replica's commit index, provided that it leads in the term that it answers and has applied
+	// an entry of that term. Otherwise it is 0. Versions up to 0.5.0 send none.
+	ReadIndexes   []uint64 `protobuf:"varint,13,rep,packed,name=read_indexes,json=readIndexes,proto3" json:"read_indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -682,6 +695,13 @@ func (x *RaftResponse) GetSlowDisk() bool {
 		return x.SlowDisk
 	}
 	return false
+}
+
+func (x *RaftResponse) GetReadIndexes() []uint64 {
+	if x != nil {
+		return x.ReadIndexes
+	}
+	return nil
 }
 
 // RollCall is a replica's answer to ROLL_CALL.
@@ -856,10 +876,11 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\aCOMMAND\x10\x00\x12\t\n" +
 	"\x05NO_OP\x10\x01\x12\v\n" +
 	"\aBARRIER\x10\x04\x12\x11\n" +
-	"\rCONFIGURATION\x10\x05\"2\n" +
+	"\rCONFIGURATION\x10\x05\"N\n" +
 	"\x04Seat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
-	"\areplica\x18\x02 \x01(\x04R\areplica\"\xe5\x04\n" +
+	"\areplica\x18\x02 \x01(\x04R\areplica\x12\x1a\n" +
+	"\bfollower\x18\x03 \x01(\x04R\bfollower\"\x88\x05\n" +
 	"\fRaftResponse\x12\x1f\n" +
 	"\bchecksum\x18\x01 \x01(\aH\x00R\bchecksum\x88\x01\x01\x12?\n" +
 	"\averdict\x18\x02 \x01(\x0e2%.quorate.node.v1.RaftResponse.VerdictR\averdict\x12\x16\n" +
@@ -876,7 +897,8 @@ const file_internal_nodeproto_raft_proto_rawDesc = "" +
 	"\troll_call\x18\n" +
 	" \x01(\v2\x19.quorate.node.v1.RollCallR\brollCall\x12!\n" +
 	"\fcommit_index\x18\v \x01(\x04R\vcommitIndex\x12\x1b\n" +
-	"\tslow_disk\x18\f \x01(\bR\bslowDisk\"\xb4\x01\n" +
+	"\tslow_disk\x18\f \x01(\bR\bslowDisk\x12!\n" +
+	"\fread_indexes\x18\r \x03(\x04R\vreadIndexes\"\xb4\x01\n" +
 	"\aVerdict\x12\f\n" +
 	"\bANSWERED\x10\x00\x12\r\n" +
 	"\tMALFORMED\x10\x01\x12\f\n" +

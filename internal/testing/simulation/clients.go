@@ -242,7 +242,7 @@ func (r *reader) read(ctx context.Context, n *node, set *replicaSet) (leader *no
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	began := s.history.BeginRead()
-	if err := s.confirm(ctx, at); err != nil {
+	if err := s.confirm(ctx, at, r.chance.happens(0.5)); err != nil {
 		s.count("reads refused", 1)
 		var notLeader *raftset.NotLeaderError
 		if errors.As(err, &notLeader) {
@@ -270,8 +270,9 @@ func (r *reader) read(ctx context.Context, n *node, set *replicaSet) (leader *no
 }
 
 // confirm makes sure that a read of a replica's shard shows everything that was
-// acknowledged before. Mutants confirm less.
-func (s *simulation) confirm(ctx context.Context, r *replica) error {
+// acknowledged before. With mayFollow, it first tries that as a query does on its own node.
+// Mutants confirm less.
+func (s *simulation) confirm(ctx context.Context, r *replica, mayFollow bool) error {
 	switch s.cfg.mutant {
 	case readsUnconfirmed:
 		if _, leads := r.group.Leadership(); !leads {
@@ -281,6 +282,12 @@ func (s *simulation) confirm(ctx context.Context, r *replica) error {
 	case readsFollowers:
 		return nil
 	default:
+		if mayFollow && raftset.ConfirmReads(ctx, []*raftset.Group{r.group})[0] {
+			if _, leads := r.group.Leadership(); !leads {
+				s.count("reads at followers", 1)
+			}
+			return nil
+		}
 		_, err := r.group.ConfirmRead(ctx)
 		return err
 	}

@@ -63,14 +63,23 @@ func (d *diverging) ApplyBatch(entries []quorate.LogEntry) ([][]any, error) {
 // checksumLength is the length of the checksum's field, which comes first.
 const checksumLength = 5
 
-// exaggerate changes a promise in a response to one hour, which is longer than the
-// member keeps it. Other responses are returned unchanged.
-func exaggerate(answer []byte) []byte {
+// readIndexDeficit is by how many entries lowersReadIndexes lowers them.
+const readIndexDeficit = 2
+
+// falsify returns a member's response as the mutant has it.
+func (mistake mutant) falsify(answer []byte) []byte {
 	var m nodeproto.RaftResponse
-	if proto.Unmarshal(answer, &m) != nil || m.GetPromiseMs() == 0 {
+	if mistake != promisesTooMuch && mistake != lowersReadIndexes || proto.Unmarshal(answer, &m) != nil {
 		return answer
 	}
-	m.PromiseMs = uint64(time.Hour / time.Millisecond)
+	if mistake == promisesTooMuch && m.GetPromiseMs() != 0 {
+		m.PromiseMs = uint64(time.Hour / time.Millisecond)
+	}
+	for i, index := range m.GetReadIndexes() {
+		if mistake == lowersReadIndexes && index > readIndexDeficit {
+			m.ReadIndexes[i] -= readIndexDeficit
+		}
+	}
 	b, err := proto.Marshal(&m)
 	if err != nil {
 		return answer

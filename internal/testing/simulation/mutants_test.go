@@ -26,6 +26,7 @@ func TestMistakesAreFound(t *testing.T) {
 	mistakes := map[string]mistake{
 		"reads without a quorum's word":    {readsUnconfirmed, []ViolationKind{WentBack, Lost, Vanished}},
 		"reads at followers":               {readsFollowers, []ViolationKind{WentBack, Lost, Vanished}},
+		"read indexes that are too low":    {lowersReadIndexes, []ViolationKind{WentBack, Lost, Vanished}},
 		"acknowledgments before commit":    {acknowledgesEarly, []ViolationKind{WentBack, Lost}},
 		"disks that lose what was fsynced": {forgets, []ViolationKind{WentBack, Lost, Vanished}},
 		"sets without bounds":              {boundless, []ViolationKind{Misplaced}},

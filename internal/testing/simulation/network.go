@@ -43,8 +43,8 @@ type network struct {
 	// held has a channel for each node whose messages are held back in both directions.
 	// Closing it releases them.
 	held map[quorate.NodeID]chan struct{}
-	// exaggerates is set for the mutant that promises too much.
-	exaggerates bool
+	// mutant is that of the run. Some change the answers of members.
+	mutant mutant
 }
 
 // link is the connection from one node to another.
@@ -290,9 +290,7 @@ func (n *network) answer(receiver *port, p *parcel, answer []byte) {
 	if receiver.dead.Load() {
 		return
 	}
-	if n.exaggerates {
-		answer = exaggerate(answer)
-	}
+	answer = n.mutant.falsify(answer)
 	if !n.passes(back) {
 		n.breaks(p, false)
 		return

@@ -41,6 +41,8 @@ const (
 	readsUnconfirmed
 	// readsFollowers reads from any node.
 	readsFollowers
+	// lowersReadIndexes makes leaders tell their followers a read index that is a few entries too low.
+	lowersReadIndexes
 	// acknowledgesEarly counts a batch as stored when the leader has received it and
 	// not committed it.
 	acknowledgesEarly
@@ -158,7 +160,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		cfg: cfg, trace: newTrace(), history: NewHistory(), quiet: make(chan struct{}, 1),
 		network: newNetwork(newChance(cfg.Seed, streamNetwork)), counts: make(map[string]int),
 	}
-	s.network.exaggerates = cfg.mutant == promisesTooMuch
+	s.network.mutant = cfg.mutant
 	own := newChance(cfg.Seed, streamRun)
 	// In half of the runs, a member that lags a little receives a manifest, in the
 	// others log entries.

@@ -94,6 +94,9 @@ func TestSimulation(t *testing.T) {
 			if minutes >= defaultMinutes && report.Counts["rollovers"] == 0 {
 				t.Errorf("no writer came to a second bucket in %d minutes", minutes)
 			}
+			if n := report.Counts["reads at followers"]; n < leastReads*minutes/10 {
+				t.Errorf("only %d reads were made at followers in %d minutes", n, minutes)
+			}
 			if report.ReadLease != (report.ByLease > leastReads*minutes/4) {
 				t.Errorf("%d reads were confirmed by leases, whose setting is %t", report.ByLease, report.ReadLease)
 			}
