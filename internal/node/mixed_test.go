@@ -30,12 +30,12 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 	}
 	peers := []string{testport.FreeAddress(t), testport.FreeAddress(t), testport.FreeAddress(t)}
 	s := testserver.Settings(t.TempDir())
-	s.Buckets.Shards, s.Buckets.Replicas = 2, 3
+	s.Buckets.Shards, s.Buckets.Replicas = 3, 2 // so this node leads a set, follows one, and lacks one
 	s.Buckets.Span, s.Buckets.Retention = 365*24*time.Hour, 100*365*24*time.Hour // the suite's samples begin at the epoch
 	s.Peer.Listen, s.Cluster.Join, s.Cluster.Expect, s.NodeName = peers[0], strings.Join(peers, ","), 3, "node-1"
 	for i, peer := range peers[1:] {
 		dir := t.TempDir()
-		configuration := "buckets: {span: 1y, retention: 100y, shards: 2, replicas: 3}\n"
+		configuration := "buckets: {span: 1y, retention: 100y, shards: 3, replicas: 2}\n"
 		if err := os.WriteFile(filepath.Join(dir, "quorate.yml"), []byte(configuration), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -28,6 +28,13 @@ func (m *Manager) noteDamage(r *replica, err error) {
 	}
 }
 
+// isDoubted reports whether a replica is damaged, or differs from other replicas.
+func (m *Manager) isDoubted(r *replica) bool {
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	return r.damage.known() || r.compared.disputed.Valid()
+}
+
 // Damaged returns the sets whose replica on this node has a damaged file, differs from a majority
 // or cannot be opened, and what is wrong with it. Heartbeats may tell the last only after
 // brokenAfter, because the replica is then replaced. Queries can fail from the start.

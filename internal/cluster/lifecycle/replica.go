@@ -146,6 +146,7 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 	m.metrics.opened.Inc()
 	served := replicas.NewOpen(r.set, group, shard, m.cfg.Client)
 	served.AdmitBy(func() error { return m.guard.refused(r) })
+	served.DoubtBy(func() bool { return m.isDoubted(r) })
 	served.LimitSeries(m.cfg.Series)
 	served.LimitFill(cmp.Or(m.cfg.Capacity, tsdbshard.Capacity()), func() (tsdbshard.Fill, bool) { return m.baseFill(r.set) })
 	m.cfg.Replicas.Add(served)

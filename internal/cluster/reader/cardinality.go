@@ -16,6 +16,7 @@ import (
 
 func (r *Reader) stats(ctx context.Context, of reading, label string, limit int) (*tsdb.Stats, annotations.Annotations, error) {
 	now := r.now().UnixMilli()
+	of.atLeaders = true
 	pinned, err := r.pin(ctx, of, now, now)
 	if err != nil {
 		return nil, nil, err

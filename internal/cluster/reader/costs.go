@@ -205,7 +205,7 @@ func (c *costCount) ofGroup(ctx context.Context, g *costGroup) (cardinality.Cost
 		return costs, nil
 	}
 	of := c.of
-	of.files = g.state != ""
+	of.files, of.atLeaders = g.state != "", true
 	of.narrow = func(m *metasvc.Map, _ []router.Shard) (shards []router.Shard) {
 		for _, b := range g.buckets {
 			shards = append(shards, storedShards(m.BucketOf(b.Sets[0]))...)

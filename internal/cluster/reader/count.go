@@ -18,6 +18,7 @@ const countedAtOnce = 4
 
 func (r *Reader) countSeries(ctx context.Context, of reading, q cardinality.Question) (today, before *cardinality.Count, warnings annotations.Annotations, err error) {
 	now := r.now()
+	of.atLeaders = true
 	pinned, err := r.pin(ctx, of, now.UnixMilli(), now.UnixMilli())
 	if err != nil {
 		return nil, nil, nil, err

@@ -84,6 +84,9 @@ func (p *pinned) release() {
 type reading struct {
 	tenant      quorate.TenantID
 	consistency quorate.Consistency
+	// atLeaders reads open sets only at their leaders. Sizes differ between replicas, and all nodes
+	// should report the same.
+	atLeaders bool
 
 	// The rest is for a query that pins its shards in several parts.
 

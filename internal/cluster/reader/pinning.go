@@ -41,7 +41,9 @@ type want struct {
 	mode      replicas.PinMode
 	node      quorate.NodeID          // that has given the view
 	deletions []wire.NumberedDeletion // of a sealed set
-	nodes     *router.Search
+	// own is this node's replica, until it has been tried. nodes is nil so long.
+	own   *replicas.Replica
+	nodes *router.Search
 
 	// For the current round: whether a node has answered, and its answer.
 	answered bool
@@ -79,7 +81,7 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 		}
 	}
 	r.setsQueried.Add(float64(len(p.wants)))
-	p.takeAll(ctx)
+	p.takeAll(ctx, p.wants)
 	errs := make([]error, len(p.wants))
 	for i, w := range p.wants {
 		if w.layer == nil {
@@ -97,7 +99,6 @@ func (p *pinning) pin(ctx context.Context, mint, maxt int64) error {
 
 // want records a set that is needed, and the nodes that may have it.
 func (p *pinning) want(set *metasvc.ReplicaSet, into *layer.Layer, late bool) {
-	r := p.reader
 	w := &want{set: set, into: into, late: late, mode: replicas.PinConfirmed}
 	switch {
 	case set.State == metasvc.ReplicaSetSealed:
@@ -111,15 +112,25 @@ func (p *pinning) want(set *metasvc.ReplicaSet, into *layer.Layer, late bool) {
 	case p.of.consistency == quorate.ConsistencyStale:
 		w.mode = replicas.PinStale
 	}
-	switch {
-	case r.router.Peers() == nil:
-		w.nodes = r.router.SearchSelf()
-	case w.mode == replicas.PinConfirmed:
-		w.nodes = r.router.SearchLeader(set, r.router.LeaderFromHere(set.ID))
-	default:
-		w.nodes = r.router.SearchNearest(p.m, set)
+	if w.mode == replicas.PinConfirmed && !p.of.atLeaders {
+		w.own = p.reader.router.OwnReplica(set)
+	}
+	if w.own == nil {
+		w.nodes = p.search(w)
 	}
 	p.wants = append(p.wants, w)
+}
+
+// search returns the nodes to ask for a view.
+func (p *pinning) search(w *want) *router.Search {
+	switch r := p.reader.router; {
+	case r.Peers() == nil:
+		return r.SearchSelf()
+	case w.mode == replicas.PinConfirmed:
+		return r.SearchLeader(w.set, r.LeaderFromHere(w.set.ID))
+	default:
+		return r.SearchNearest(p.m, w.set)
+	}
 }
 
 // deletionsFor returns a tenant's deletions. Another node needs only those.
@@ -154,8 +165,8 @@ func (w *want) modeOf(replica quorate.ReplicaID) replicas.PinMode {
 
 // takeAll requests the views in rounds. In each round, it asks all nodes in parallel,
 // each once.
-func (p *pinning) takeAll(ctx context.Context) {
-	for p.round(ctx) && ctx.Err() == nil {
+func (p *pinning) takeAll(ctx context.Context, wants []*want) {
+	for p.round(ctx, wants) && ctx.Err() == nil {
 		continue
 	}
 }
@@ -174,12 +185,16 @@ func (p *pinning) isQuick(set *metasvc.ReplicaSet) bool {
 
 // round asks one more node for each missing view. It reports whether there was a node
 // to ask.
-func (p *pinning) round(ctx context.Context) (asked bool) {
+func (p *pinning) round(ctx context.Context, wants []*want) (asked bool) {
 	elsewhere := make(map[quorate.NodeID][]*want)
-	var quick []*want
+	var quick, own []*want
 	var all sync.WaitGroup
-	for _, w := range p.wants {
+	for _, w := range wants {
 		if w.layer != nil {
+			continue
+		}
+		if w.own != nil {
+			own = append(own, w)
 			continue
 		}
 		node, ok := w.nodes.Next()
@@ -196,8 +211,8 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 		}
 		asked = true
 	}
-	own := min(len(quick), quickPins) // a goroutine would take longer to start
-	for wants := range slices.Chunk(quick[own:], quickPins) {
+	first := min(len(quick), quickPins) // a goroutine would take longer to start
+	for wants := range slices.Chunk(quick[first:], quickPins) {
 		all.Go(func() {
 			for _, w := range wants {
 				p.pinHere(ctx, w)
@@ -207,11 +222,31 @@ func (p *pinning) round(ctx context.Context) (asked bool) {
 	for node, wants := range elsewhere {
 		all.Go(func() { p.pinAt(ctx, node, wants) })
 	}
-	for _, w := range quick[:own] {
+	for _, w := range quick[:first] {
 		p.pinHere(ctx, w)
+	}
+	if len(own) > 0 {
+		p.takeAll(ctx, p.pinOwn(ctx, own))
 	}
 	all.Wait()
 	return asked
+}
+
+// pinOwn takes the views of this node's open replicas, all in one round trip. It returns the sets that
+// are left to their leaders.
+func (p *pinning) pinOwn(ctx context.Context, wants []*want) (left []*want) {
+	own := make([]*replicas.Replica, len(wants))
+	for i, w := range wants {
+		own[i], w.own = w.own, nil
+	}
+	for i, view := range replicas.PinOwn(ctx, own) {
+		if w := wants[i]; view != nil {
+			w.take(p.reader.engine.Open(view), p.reader.router.Self(), replicas.Lag{})
+		} else {
+			w.nodes, left = p.search(w), append(left, w)
+		}
+	}
+	return left
 }
 
 // pinHere takes the view of the replica on this node.
@@ -270,13 +305,14 @@ func (w *want) err() error {
 	return fmt.Errorf("read %s: %w", router.ShardAndTimes(w.set), w.reason())
 }
 
-// view takes a view of one set in the same way as a default read: from the leader if
-// the set is open, from any node that has the file if it is sealed.
+// view takes a view of one set: from the leader if the set is open, from any node that has the file
+// if it is sealed.
 func (r *Reader) view(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet, of reading) (*pinned, error) {
+	of.atLeaders = true
 	p := &pinning{reader: r, life: ctx, of: of, m: m, result: &pinned{shards: make([]pinnedShard, 1)}}
 	p.result.remoteBytes.Reset(r.remoteBytes.Load())
 	p.want(set, &p.result.shards[0].base, false)
-	p.takeAll(ctx)
+	p.takeAll(ctx, p.wants)
 	if w := p.wants[0]; w.layer == nil {
 		return nil, w.err()
 	}

@@ -160,10 +160,10 @@ func (r *Reader) ReadSet(ctx context.Context, tenant quorate.TenantID, id quorat
 		if err != nil {
 			return err
 		}
-		p := &pinning{reader: r, life: ctx, of: reading{tenant: tenant}, m: m, result: &pinned{shards: shards}}
+		p := &pinning{reader: r, life: ctx, of: reading{tenant: tenant, atLeaders: true}, m: m, result: &pinned{shards: shards}}
 		p.result.remoteBytes.Reset(math.MaxInt64) // the reader holds little of it at a time
 		p.want(s.Base, &shards[0].base, false)
-		p.takeAll(opening)
+		p.takeAll(opening, p.wants)
 		if p.wants[0].layer == nil {
 			p.result.release()
 			return p.wants[0].err()

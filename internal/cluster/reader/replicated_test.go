@@ -218,7 +218,7 @@ func (r *replicatedRig) countBy(by *testNode, c quorate.Consistency) (n int, war
 	return n, fmt.Sprint(set.Warnings().AsErrors()), set.Err()
 }
 
-func TestEveryNodeWritesAndReadsAtTheLeaders(t *testing.T) {
+func TestEveryNodeWritesAtTheLeadersAndReadsAllWrites(t *testing.T) {
 	t.Parallel()
 	r := newReplicatedRig(t)
 	routers := []*testNode{r.testNode}

@@ -40,6 +40,8 @@ type Replica struct {
 
 	// admit is called before each proposal. Nil admits all.
 	admit func() error
+	// doubted reports whether the samples may be wrong. Nil means that they are not.
+	doubted func() bool
 	// series limits the tenants' series. Nil admits all.
 	series   *serieslimit.Keeper
 	capacity capacity
@@ -62,6 +64,14 @@ func NewOpen(set quorate.ReplicaSetID, group *raftset.Group, shard *tsdbshard.Sh
 // leads. Its error is the reason. AdmitBy must be called before the replica is added to
 // the Registry.
 func (r *Replica) AdmitBy(admit func() error) { r.admit = admit }
+
+// DoubtBy sets a function that reports whether the replica is known to be damaged, or to differ from
+// others. Queries then leave the set to its leader. It must be called before the replica is added to
+// the Registry.
+func (r *Replica) DoubtBy(doubted func() bool) { r.doubted = doubted }
+
+// IsSound reports whether the replica is open, and nothing is known against its samples.
+func (r *Replica) IsSound() bool { return r.group != nil && (r.doubted == nil || !r.doubted()) }
 
 // Temporary marks an error of the function given to AdmitBy, so that the request is retried within its deadline.
 func Temporary(err error) error { return retry.Mark(err) }

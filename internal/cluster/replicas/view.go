@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -101,6 +102,26 @@ func (r *Replica) Pin(ctx context.Context, mode PinMode, deletions []wire.Number
 		return nil, behind, r.replaced(err)
 	}
 	return open, behind, nil
+}
+
+// PinOwn takes views of open replicas of this node, whether they lead or follow. Each view shows every
+// write acknowledged before the call (PROTOCOL 24). It is nil if the replica cannot give it soon. The
+// set's leader may then still give one.
+func PinOwn(ctx context.Context, open []*Replica) []View {
+	groups := make([]*raftset.Group, len(open))
+	for i, r := range open {
+		groups[i] = r.group
+	}
+	views := make([]View, len(open))
+	for i, confirmed := range raftset.ConfirmReads(ctx, groups) {
+		if !confirmed {
+			continue
+		}
+		if view, err := open[i].shard.View(); err == nil { // else it was closed meanwhile
+			views[i] = view
+		}
+	}
+	return views
 }
 
 // lag returns how far the replica is behind its leader, as far as it knows.

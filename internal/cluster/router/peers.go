@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -214,6 +216,20 @@ func (r *Router) suspectsLast(s *Search) {
 		}
 	}
 	s.waiting = append(well, suspects...)
+}
+
+// OwnReplica returns this node's open replica of a set with several members, if queries should read it
+// even while it follows. Otherwise it returns nil.
+func (r *Router) OwnReplica(set *metasvc.ReplicaSet) *replicas.Replica {
+	member, ok := set.MemberOn(r.self)
+	if !ok || len(set.Members) == 1 || r.fitness.Of(r.self).Settled() != fitness.Fit {
+		return nil
+	}
+	replica, err := r.replicas.Get(set.ID)
+	if err != nil || replica.ID() != member.Replica || !replica.IsSound() {
+		return nil
+	}
+	return replica
 }
 
 // SearchSelf returns a search of this node alone.
