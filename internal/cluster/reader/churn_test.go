@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testpromql"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
 )
@@ -139,15 +140,15 @@ func (h churn) query() query {
 	if q.start = q.end; rng.IntN(3) == 0 {
 		q.start, q.end = q.start-q.step*rng.Int64N(8), q.end+q.step*rng.Int64N(8)
 	}
-	g := nested{rng: rng, at: about.t / 1000, matchers: func() string { return h.matchers(about.labels) }}
+	g := testpromql.Expressions{Rand: rng, At: about.t / 1000, Matchers: func() string { return h.matchers(about.labels) }}
 	own := about.labels.Get(labels.MetricName) + "{MATCHER}"
 	switch kind := rng.IntN(10); {
 	case kind == 0 && q.start == q.end:
-		q.text = g.oneOf(0, own+"[WINDOW]SHIFT", "SELECTOR[1h]", `{ns!="",MATCHER}[WINDOW]`)
+		q.text = g.OneOf(0, own+"[WINDOW]SHIFT", "SELECTOR[1h]", `{ns!="",MATCHER}[WINDOW]`)
 	case kind <= 2:
-		q.text = g.oneOf(0, own, "count_over_time("+own+"[WINDOW])", "RANGE(SELECTOR[70m])", `count by (LABELS) ({__name__=~".+",MATCHER})`)
+		q.text = g.OneOf(0, own, "count_over_time("+own+"[WINDOW])", "RANGE(SELECTOR[70m])", `count by (LABELS) ({__name__=~".+",MATCHER})`)
 	default:
-		q.text = g.vector(rng.IntN(3))
+		q.text = g.Vector(rng.IntN(3))
 	}
 	return q
 }
@@ -168,6 +169,8 @@ func (h churn) matchers(of labels.Labels) string {
 	}
 	return strings.Join(all, ",")
 }
+
+var placeholder = regexp.MustCompile(`[A-Z]{4,}`)
 
 // randomPattern returns a regular expression that is made of label values and their parts.
 func randomPattern(rng *rand.Rand, value func() string) string {

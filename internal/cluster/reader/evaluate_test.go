@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/plan"
+	"github.com/quorate/quorate/internal/testing/testpromql"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -134,7 +135,7 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	if len(want.Warnings) > 0 {
 		a.annotated++
 	}
-	said, expected := q.annotationsOf(got.Result), q.annotationsOf(want.Result)
+	said, expected := testpromql.AnnotationsOf(q.text, got.Result), testpromql.AnnotationsOf(q.text, want.Result)
 	if got.narrowed { // it has no annotations about the series that it did not read
 		expected = slices.DeleteFunc(expected, func(s string) bool { return !slices.Contains(said, s) })
 	}
@@ -169,7 +170,7 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 		case math.Float64bits(g) == math.Float64bits(w) || g != g && w != w:
 			continue
 		}
-		if g != w && !hasSum.MatchString(q.text) {
+		if g != w && !testpromql.HasSum(q.text) {
 			t.Fatalf("%s: %v for %s, want %v to the bit", where, g, key, w)
 		}
 		a.rounded++
@@ -190,25 +191,6 @@ var isSubquery = regexp.MustCompile(`\[\w+:\w*\]`)
 
 // readsHistograms matches the expressions that may select native histograms of a history.
 var readsHistograms = regexp.MustCompile(`latency|mixed|(^|\W)\{job`)
-
-// hasSum matches expressions whose last bits depend on the order of additions.
-var hasSum = regexp.MustCompile(`\b((sum|avg|stddev|stdvar)[ (]|(sum|avg)_over_time)`)
-
-// annotationsOf returns the warnings and infos of a result as a client reads them.
-func (q query) annotationsOf(r *upstream.Result) []string {
-	warnings, infos := r.Warnings.AsStrings(q.text, 0, 0)
-	slices.Sort(warnings)
-	slices.Sort(infos)
-	all := slices.Concat(warnings, infos)
-	for i := range all {
-		all[i] = forcedSamples.ReplaceAllString(all[i], "")
-	}
-	return all
-}
-
-// forcedSamples is the count in the info that buckets were made monotonic. That of
-// Prometheus doubles at every step, because the info is merged with itself.
-var forcedSamples = regexp.MustCompile(`over -?\d+ samples`)
 
 // addHistogram adds the values of a histogram.
 func addHistogram(all map[string]float64, of string, h *histogram.FloatHistogram) {

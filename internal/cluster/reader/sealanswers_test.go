@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -13,15 +12,14 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testpromql"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/promql"
@@ -35,7 +33,7 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	queries, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_QUERIES"), testsize.Of("600", "50000")))
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
-	c := &sealCheck{engine: engineOf(t, registry, false), oracle: newOracle()}
+	c := &sealCheck{engine: engineOf(t, registry, false), oracle: testpromql.NewOracle()}
 	rounds := max(2, queries/2000)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
@@ -58,37 +56,30 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 func TestProtocol46FractionalDeltasDifferOnlyByRounding(t *testing.T) {
 	t.Parallel()
 	d := newSealDays(t, newRig(t), rand.New(rand.NewPCG(46, 100)))
-	var written []writtenSeries
+	var written []testpromql.Series
 	for _, name := range []string{"dense_total", "sparse_total", "delta", "custom_delta"} {
-		s := writtenSeries{labels.FromStrings("__name__", "fractional_"+name), d.deltas(name)}
-		for i := range s.samples {
-			if s.samples[i].V /= 7; s.samples[i].H != nil {
-				s.samples[i].H.Sum /= 7
+		s := testpromql.Series{Metric: labels.FromStrings("__name__", "fractional_"+name), Samples: d.deltas(name)}
+		for i := range s.Samples {
+			if s.Samples[i].V /= 7; s.Samples[i].H != nil {
+				s.Samples[i].H.Sum /= 7
 			}
 		}
-		d.send(t, s.labels, s.samples)
+		d.send(t, s.Metric, s.Samples)
 		written = append(written, s)
 	}
-	store, oracle, engine := newWrittenStore(written), newOracle(), engineOf(t, prometheus.NewRegistry(), false)
+	store, oracle, engine := testpromql.NewStore(written), testpromql.NewOracle(), engineOf(t, prometheus.NewRegistry(), false)
 	for from := d.start; from < d.end; from += sealDay { // with one more day sealed each time
 		d.seal(t, from)
 		d.awaitKeeper(t)
 		for _, s := range written {
 			for _, form := range []string{"sum(increase(%v[1d]))", "sum(rate(%v[50h]))", "sum_over_time(%v[4d])"} {
-				q := startsQuery{query{fmt.Sprintf(form, s.labels), d.start, d.end, sealDay}, true}
+				q := startsQuery{query{fmt.Sprintf(form, s.Metric), d.start, d.end, sealDay}, true}
 				got := q.answer(queryctx.WithoutCache(t.Context()), t, promql.ForTenant(d.rig, d.tenant), engine)
-				require.NotEmpty(t, got.series, q.text)
-				require.Empty(t, q.difference(got, q.answer(t.Context(), t, store, oracle)), q.text)
+				require.NotEmpty(t, got.Series, q.text)
+				require.Empty(t, testpromql.Difference(q.text, got, q.answer(t.Context(), t, store, oracle)), q.text)
 			}
 		}
 	}
-}
-
-func newOracle() upstream.QueryEngine {
-	return upstream.NewEngine(upstream.EngineOpts{
-		MaxSamples: math.MaxInt32, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true,
-		Parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
-	})
 }
 
 type sealCheck struct {
@@ -99,18 +90,18 @@ type sealCheck struct {
 // acrossSeal asks the same queries before and after all days are sealed.
 func (c *sealCheck) acrossSeal(t *testing.T, d *sealDays, n int, before, after string) {
 	t.Helper()
-	store, queries, wanted := newWrittenStore(d.series), make([]startsQuery, n), make([]clientAnswer, n)
+	store, queries, wanted := testpromql.NewStore(d.series), make([]startsQuery, n), make([]testpromql.Answer, n)
 	for i := range queries {
 		if queries[i] = d.query(); i > 0 && d.rng.IntN(20) == 0 { // the result cache must tell these apart
 			queries[i] = startsQuery{queries[i-1].query, !queries[i-1].starts}
 		}
 		wanted[i] = queries[i].answer(t.Context(), t, store, c.oracle)
-		c.queries, c.filled, c.annotated = c.queries+1, c.filled+min(len(wanted[i].series), 1), c.annotated+min(len(wanted[i].annotations), 1)
+		c.queries, c.filled, c.annotated = c.queries+1, c.filled+min(len(wanted[i].Series), 1), c.annotated+min(len(wanted[i].Annotations), 1)
 	}
 	check := func(state string) {
 		for i, q := range queries {
 			got := q.answer(pick(d.rng, t.Context(), queryctx.WithoutCache(t.Context())), t, promql.ForTenant(d.rig, d.tenant), c.engine)
-			if difference := q.difference(got, wanted[i]); difference != "" {
+			if difference := testpromql.Difference(q.text, got, wanted[i]); difference != "" {
 				t.Errorf("%s: %+v: %s", state, q, difference)
 			}
 		}
@@ -130,7 +121,7 @@ type sealDays struct {
 	*history
 	end int64
 	// series has what is stored, and late the samples of each that arrive after the seal.
-	series []writtenSeries
+	series []testpromql.Series
 	late   [][]chunk.Sample
 }
 
@@ -147,19 +138,19 @@ func newSealDays(t *testing.T, r *rig, rng *rand.Rand) *sealDays {
 	d.late = make([][]chunk.Sample, len(d.series))
 	for i := range d.series {
 		if s := &d.series[i]; rng.IntN(4) == 0 {
-			from := rng.IntN(len(s.samples))
-			to := min(from+pick(rng, 1, 40), len(s.samples))
-			d.late[i] = slices.Clone(s.samples[from:to])
-			s.samples = slices.Delete(s.samples, from, to)
+			from := rng.IntN(len(s.Samples))
+			to := min(from+pick(rng, 1, 40), len(s.Samples))
+			d.late[i] = slices.Clone(s.Samples[from:to])
+			s.Samples = slices.Delete(s.Samples, from, to)
 		}
 	}
 	for from := d.start; from < d.end; from += sealDay / 3 {
 		for _, s := range d.series {
-			piece := s.samples[firstFrom(s.samples, from):firstFrom(s.samples, from+sealDay/3)]
+			piece := s.Samples[testpromql.FirstFrom(s.Samples, from):testpromql.FirstFrom(s.Samples, from+sealDay/3)]
 			if rng.IntN(10) == 0 {
-				d.send(t, s.labels, piece[len(piece)/2:])
+				d.send(t, s.Metric, piece[len(piece)/2:])
 			}
-			d.send(t, s.labels, piece)
+			d.send(t, s.Metric, piece)
 		}
 		if d.touched.t = from; rng.IntN(3) > 0 {
 			d.flush(t)
@@ -192,11 +183,11 @@ func (d *sealDays) changeSealed(t *testing.T) {
 	for i, late := range d.late {
 		s := &d.series[i]
 		if len(late) > 0 {
-			d.send(t, s.labels, late)
-			s.samples = slices.Insert(s.samples, firstFrom(s.samples, late[0].T), late...)
+			d.send(t, s.Metric, late)
+			s.Samples = slices.Insert(s.Samples, testpromql.FirstFrom(s.Samples, late[0].T), late...)
 		}
-		if deleted.Matches(s.labels.Get(deleted.Name)) {
-			s.samples = slices.Delete(s.samples, firstFrom(s.samples, from), firstFrom(s.samples, to+1))
+		if deleted.Matches(s.Metric.Get(deleted.Name)) {
+			s.Samples = slices.Delete(s.Samples, testpromql.FirstFrom(s.Samples, from), testpromql.FirstFrom(s.Samples, to+1))
 		}
 	}
 	d.mustDelete(t, from, to, deleted)
@@ -209,15 +200,7 @@ type startsQuery struct {
 	starts bool
 }
 
-// clientAnswer is what a client sees of a result.
-type clientAnswer struct {
-	err         error
-	annotations []string
-	series      upstream.Matrix // sorted
-	narrowed    bool
-}
-
-func (q startsQuery) answer(ctx context.Context, t *testing.T, source storage.Queryable, engine upstream.QueryEngine) clientAnswer {
+func (q startsQuery) answer(ctx context.Context, t *testing.T, source storage.Queryable, engine upstream.QueryEngine) testpromql.Answer {
 	t.Helper()
 	var parsed upstream.Query
 	var err error
@@ -228,66 +211,8 @@ func (q startsQuery) answer(ctx context.Context, t *testing.T, source storage.Qu
 	}
 	require.NoError(t, err, q.text)
 	result := parsed.Exec(ctx)
-	_, isOracle := source.(writtenStore)
-	a := clientAnswer{err: result.Err, annotations: q.annotationsOf(result), narrowed: !isOracle && isNarrowed(parsed)}
-	a.series, _ = result.Value.(upstream.Matrix)
-	vector, _ := result.Value.(upstream.Vector)
-	for _, s := range vector {
-		if s.H == nil {
-			a.series = append(a.series, upstream.Series{Metric: s.Metric, Floats: []upstream.FPoint{{T: s.T, F: s.F}}})
-		} else {
-			a.series = append(a.series, upstream.Series{Metric: s.Metric, Histograms: []upstream.HPoint{{T: s.T, H: s.H}}})
-		}
-	}
-	slices.SortFunc(a.series, func(a, b upstream.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	a := testpromql.AnswerOf(q.text, result)
+	_, isOracle := source.(testpromql.Store)
+	a.Narrowed = !isOracle && isNarrowed(parsed)
 	return a
-}
-
-// difference describes the first difference of two answers. Only the last bits of sums may differ.
-func (q startsQuery) difference(got, want clientAnswer) string {
-	if got.narrowed { // it has no annotations about the series that it did not read
-		want.annotations = slices.DeleteFunc(slices.Clone(want.annotations), func(s string) bool { return !slices.Contains(got.annotations, s) })
-	}
-	switch {
-	case got.err != nil && want.err != nil: // which series an error names depends on their order
-		return ""
-	case got.err != nil || want.err != nil:
-		return fmt.Sprintf("error %v, want %v", got.err, want.err)
-	case !slices.Equal(got.annotations, want.annotations):
-		return fmt.Sprintf("annotations %q, want %q", got.annotations, want.annotations)
-	case len(got.series) != len(want.series):
-		return fmt.Sprintf("%d series, want %d", len(got.series), len(want.series))
-	}
-	rounds := hasSum.MatchString(q.text)
-	equal := func(a, b float64) bool {
-		return a == b || math.IsNaN(a) && math.IsNaN(b) || rounds && math.Abs(a-b)/max(math.Abs(a), math.Abs(b), 1e-3) <= 1e-9
-	}
-	for i, w := range want.series {
-		g := got.series[i]
-		if !labels.Equal(g.Metric, w.Metric) || len(g.Floats) != len(w.Floats) || len(g.Histograms) != len(w.Histograms) {
-			return fmt.Sprintf("%v, want %v", g, w)
-		}
-		for k, p := range w.Floats {
-			if g.Floats[k].T != p.T || !equal(g.Floats[k].F, p.F) {
-				return fmt.Sprintf("%v has %v, want %v", w.Metric, g.Floats[k], p)
-			}
-		}
-		for k, p := range w.Histograms {
-			if g.Histograms[k].T != p.T || !slices.EqualFunc(numbersOf(g.Histograms[k].H), numbersOf(p.H), equal) {
-				return fmt.Sprintf("%v has %v, want %v", w.Metric, g.Histograms[k], p)
-			}
-		}
-	}
-	return ""
-}
-
-// numbersOf returns the numbers that the API shows of a histogram.
-func numbersOf(h *histogram.FloatHistogram) []float64 {
-	numbers := append(make([]float64, 0, 5+3*len(h.PositiveBuckets)), h.Count, h.Sum)
-	for it := h.AllBucketIterator(); it.Next(); {
-		if b := it.At(); b.Count != 0 {
-			numbers = append(numbers, b.Lower, b.Upper, b.Count)
-		}
-	}
-	return numbers
 }

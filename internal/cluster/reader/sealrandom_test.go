@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/testing/testhistograms"
+	"github.com/quorate/quorate/internal/testing/testpromql"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -24,11 +25,11 @@ var (
 
 const sealInterval = 240_000
 
-func (d *sealDays) randomSeries() (all []writtenSeries) {
+func (d *sealDays) randomSeries() (all []testpromql.Series) {
 	for instance := range 3 {
 		add := func(name string, samples []chunk.Sample, more ...string) {
 			more = append(more, "__name__", name, "instance", fmt.Sprint(instance), "job", fmt.Sprint(instance%2))
-			all = append(all, writtenSeries{labels.FromStrings(more...), samples})
+			all = append(all, testpromql.Series{Metric: labels.FromStrings(more...), Samples: samples})
 		}
 		for _, name := range slices.Concat(floatDeltas, deltaHistograms) {
 			add(name, d.deltas(name))
@@ -140,7 +141,7 @@ func (d *sealDays) query() startsQuery {
 	name := pick(rng, slices.Concat(floatDeltas, floatCounters, deltaHistograms, deltaHistograms, nativeHistograms)...)
 	q := query{text: d.expression(name), step: pick(rng, 60_000, sealInterval, 1_234_567, hour, pick(rng, 6*hour, sealDay))}
 	near := pick(rng, d.start+rng.Int64N(d.end-d.start), d.start+sealDay*(1+rng.Int64N(3)))
-	if s := d.series[slices.IndexFunc(d.series, func(s writtenSeries) bool { return s.labels.Get("__name__") == name })].samples; len(s) > 0 {
+	if s := d.series[slices.IndexFunc(d.series, func(s testpromql.Series) bool { return s.Metric.Get("__name__") == name })].Samples; len(s) > 0 {
 		near = pick(rng, near, near, near, pick(rng, s...).T, pick(rng, s...).T, s[0].T)
 	}
 	q.end = near + pick(rng, 0, 0, -1, rng.Int64N(hour/2))
