@@ -122,7 +122,7 @@ func (s *simulation) agreeOn(ctx context.Context, set *replicaSet) (agreed verdi
 func (s *simulation) level(ctx context.Context, set *replicaSet) (want raftset.Status, _ error) {
 	leader := s.leading(set)
 	if leader == nil {
-		return want, errors.New("nobody leads")
+		return want, s.leaderless(set)
 	}
 	calling, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -2,7 +2,9 @@ package simulation
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/raftset"
@@ -153,6 +155,22 @@ func (s *simulation) leading(set *replicaSet) (leader *replica) {
 		}
 	}
 	return leader
+}
+
+// leaderless returns the error for a set without a leader. It has what decides an election at each member.
+func (s *simulation) leaderless(set *replicaSet) error {
+	var b strings.Builder
+	for _, n := range s.members() {
+		r := n.replica(set)
+		if r == nil {
+			fmt.Fprintf(&b, "\n%s has not opened it", n)
+			continue
+		}
+		at, c := r.group.Status(), r.group.Configuration()
+		fmt.Fprintf(&b, "\n%s is %s in term %d, its log ends at %d, and entry %d names the voters %v and the learners %v",
+			n, at.State, at.Term, at.LastIndex, c.Index, c.Voters, c.Learners)
+	}
+	return fmt.Errorf("nobody leads set %d:%s", set.id, b.String())
 }
 
 // handOver asks a leader to transfer the leadership, and counts the outcomes.

@@ -132,7 +132,7 @@ func (g *surgeon) electWithout(ctx context.Context, over <-chan struct{}, other,
 		err := retry(ctx, over, func() error {
 			leader := s.leading(set)
 			if leader == nil {
-				return errors.New("nobody leads")
+				return s.leaderless(set)
 			}
 			calling, cancel := context.WithTimeout(ctx, callTimeout)
 			defer cancel()
@@ -155,7 +155,7 @@ func (g *surgeon) advance(ctx context.Context, set *replicaSet, newcomer, victim
 	defer cancel()
 	leader := s.leading(set)
 	if leader == nil {
-		return errors.New("nobody leads")
+		return s.leaderless(set)
 	}
 	if err := newcomer.join(ctx, leader); err != nil {
 		s.trace.add("%s joins set %d: %v", newcomer, set.id, err)
