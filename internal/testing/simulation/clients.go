@@ -259,7 +259,8 @@ func (r *reader) read(ctx context.Context, n *node, set *replicaSet) (leader *no
 	if r.chance.happens(0.05) {
 		some = allSeries(s.cfg.series())
 	}
-	if err := s.check(ctx, began, at, view, some); err != nil {
+	// A confirmed read is checked even if its call has just timed out, or the run has just ended.
+	if err := s.check(context.WithoutCancel(ctx), began, at, view, some); err != nil {
 		return nil, err
 	}
 	s.count("reads", 1)
