@@ -22,7 +22,8 @@
 // and so is the time that disks take. The router and the metadata are replaced. The
 // writers' sample time decides which sets exist. The surgeon decides who is a
 // member: now and then it replaces a node, in one set after the other, as
-// internal/cluster/lifecycle does.
+// internal/cluster/lifecycle does. Unlike the server, it sometimes lets a leader
+// remove itself, if no member misses the replacement.
 //
 // These are the faults. Several happen at once, also while sets are formed and
 // joined:

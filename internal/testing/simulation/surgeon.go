@@ -18,6 +18,8 @@ const (
 	surgery = 2 * time.Minute
 	// missedShare is the share of replacements that one member misses altogether.
 	missedShare = 0.25
+	// handOverShare is how often a leader that is to be removed transfers the leadership by choice.
+	handOverShare = 0.7
 	// linger is the longest time that a removed member continues to run.
 	linger = 20 * time.Second
 	// changeTimeout bounds one step of a replacement.
@@ -72,7 +74,7 @@ func (g *surgeon) replace(ctx context.Context, over <-chan struct{}) error {
 	sets := s.admit(newcomer, victim)
 	s.trace.add("%s is to be replaced by %s in %d sets", victim, newcomer, len(sets))
 	for _, set := range sets {
-		if err := retry(ctx, over, func() error { return g.advance(ctx, set, newcomer, victim) }); err != nil {
+		if err := retry(ctx, over, func() error { return g.advance(ctx, set, newcomer, victim, absent) }); err != nil {
 			return fmt.Errorf("%s was not replaced by %s: %w", victim, newcomer, err)
 		}
 		s.trace.add("%s has been replaced by %s in set %d", victim, newcomer, set.id)
@@ -148,8 +150,8 @@ func (g *surgeon) electWithout(ctx context.Context, over <-chan struct{}, other,
 }
 
 // advance takes the next steps of a replacement in one set, as far as possible. It
-// returns nil when the replacement is complete.
-func (g *surgeon) advance(ctx context.Context, set *replicaSet, newcomer, victim *node) error {
+// returns nil when the replacement is complete. absent is the member that misses it, or nil.
+func (g *surgeon) advance(ctx context.Context, set *replicaSet, newcomer, victim, absent *node) error {
 	s := g.sim
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
@@ -168,9 +170,16 @@ func (g *surgeon) advance(ctx context.Context, set *replicaSet, newcomer, victim
 	if err := lead.Promote(ctx, set.member(newcomer).Replica); err != nil {
 		return err
 	}
-	if leader.node == victim && g.chance.happens(0.7) {
+	if leader.node == victim && !g.letsLeaderRemoveItself(absent) {
 		s.handOver(ctx, leader, set.member(newcomer).Replica)
 		return errors.New("the victim leads")
 	}
 	return lead.RemoveMember(ctx, set.member(victim).Replica)
+}
+
+// letsLeaderRemoveItself decides whether a leader is removed without a transfer. The server never does
+// that (PROTOCOL 2), but raftset allows it. If only that leader stores the removal, the next election
+// needs all three other voters. So none of them may be absent until the replacement is complete.
+func (g *surgeon) letsLeaderRemoveItself(absent *node) bool {
+	return !g.chance.happens(handOverShare) && absent == nil
 }
