@@ -89,8 +89,12 @@ func TestAReplicaMovesToAnotherNode(t *testing.T) {
 					old = c.nodes[(slices.Index(c.nodes, leader)+1)%3]
 				}
 				member, _ := set.MemberOn(old.node)
+				group, _ := old.host.Group(set.ID)
 				c.change(t, set.ID, newcomer.node, member.Replica)
 				c.awaitChanged(t, set.ID)
+				if indexOf(group.Configuration().Voters, member.Replica) < 0 {
+					t.Error("the old replica has stored its own removal, which can block every election (PROTOCOL 2)")
+				}
 				rest := slices.DeleteFunc(slices.Clone(c.nodes), func(r *rig) bool { return r == old })
 				c.wantMembers(t, set.ID, rest...)
 				testwait.For(t, "the old replica to be gone", func() bool { return len(old.manager.Sets()) == 0 })
