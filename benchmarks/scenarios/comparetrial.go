@@ -179,17 +179,17 @@ func (t *trial) measureFleet(ctx context.Context, d *deployment, loads comparedL
 	if err := loadFleet(ctx, alone, newFleet(t.options.FleetPods, usualPodLife, false), t.options.FleetHours, loads.fleetEnd); err != nil {
 		return err
 	}
-	if err := alone.awaitAnswer(ctx, panels[0].path(1, loads.fleetEnd)); err != nil {
+	if err := alone.awaitAnswer(ctx, panels[0].path(fleetRange{hours: 1, end: loads.fleetEnd})); err != nil {
 		return err
 	}
 	_, err = whileWriting(ctx, alone, func(ctx context.Context) error {
 		var medians []float64
 		for _, q := range panels {
-			took, err := asking.medians(ctx, alone.readers(), q.path(t.options.FleetHours, loads.fleetEnd))
+			took, err := asking.answerTimes(ctx, alone.readers(), q.movingPath(fleetRange{hours: t.options.FleetHours, end: loads.fleetEnd}, asking.most))
 			if err != nil {
 				return fmt.Errorf("panel %q: %w", q.name, err)
 			}
-			medians = append(medians, took...)
+			medians = append(medians, mediansOf(took)...)
 		}
 		t.panels = geometricMean(medians)
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,15 +15,20 @@ type fleet struct {
 	Systems []string `default:"quorate,quorate-3,victoriametrics" help:"Systems as for compare, or baseline. The others are compared with the last."`
 	Builds  builds   `embed:""`
 
-	Pods        int    `default:"1000" help:"Pods at a time, in multiples of 20."`
-	Hours       int    `default:"80" help:"Hours of samples, one a minute."`
-	Ranges      []int  `default:"1,12,72" help:"The hours that the dashboards show."`
-	MemoryBytes string `placeholder:"SIZE" help:"The setting memory_bytes of each node of Quorate."`
-	Panels      string `placeholder:"FILE" help:"Other panels and variables, in the format of fleetpanels.txt."`
-	Times       int    `default:"21" help:"How often a query is asked, at most."`
-	Native      bool   `help:"Give each pod a native histogram instead of its floats. Use it with --systems=quorate,prometheus."`
-	Gzip        bool   `help:"Ask for compressed answers."`
-	Keep        string `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
+	Pods        int      `default:"1000" help:"Pods at a time, in multiples of 20."`
+	Hours       int      `default:"80" help:"Hours of samples, one a minute."`
+	Ranges      []string `default:"1,night,12,72" help:"The hours that the dashboards show. night is the hour around the last midnight."`
+	MemoryBytes string   `placeholder:"SIZE" help:"The setting memory_bytes of each node of Quorate."`
+	Panels      string   `placeholder:"FILE" help:"Other panels and variables, in the format of fleetpanels.txt."`
+	Times       int      `default:"21" help:"How often a query is asked, at most."`
+	Native      bool     `help:"Give each pod a native histogram instead of its floats. Use it with --systems=quorate,prometheus."`
+	Gzip        bool     `help:"Ask for compressed answers."`
+	Keep        string   `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
+
+	SmallCache  bool `help:"Restart after the load, and give Quorate a page cache of a tenth of a day's files."`
+	Allocations bool `help:"Also print what Quorate allocates for each panel, beside the size of its answer."`
+	Clients     int  `help:"Also let so many clients ask at once, and print the answers a second and the peak memory."`
+	Variants    int  `default:"500" help:"How many different panels these clients ask for."`
 }
 
 // panelPatience is the time after which three turns are enough for a panel.
@@ -33,8 +39,11 @@ func (f *fleet) queries() (panels, variables []fleetQuery, err error) {
 	if err := checkFleet(f.Pods, f.Hours); err != nil {
 		return nil, nil, err
 	}
-	if len(f.Ranges) == 0 || slices.Min(f.Ranges) < 1 || slices.Max(f.Ranges) > f.Hours {
-		return nil, nil, fmt.Errorf("--ranges is %v: want hours from 1 to --hours, which is %d", f.Ranges, f.Hours)
+	if _, err := parseRanges(f.Ranges, f.Hours, time.Time{}); err != nil {
+		return nil, nil, err
+	}
+	if f.Clients < 0 || f.Clients > 0 && f.Variants < 1 {
+		return nil, nil, fmt.Errorf("%d clients with %d panels: want at least one of each", f.Clients, f.Variants)
 	}
 	if f.Panels == "" && f.Native {
 		return parsePanels(nativePanels)
@@ -54,36 +63,25 @@ func (f *fleet) run(ctx context.Context, l *lab) error {
 	if err != nil {
 		return err
 	}
-	kind := "fleet"
-	if f.Native {
-		kind = "native"
-	}
-	own := l.part(f.Keep, fmt.Sprintf("%s-%d-%d-%s", kind, f.Pods, f.Hours, strings.Join(f.Systems, "+")))
-	if f.MemoryBytes != "" {
-		own.settings = []string{"memory_bytes: " + f.MemoryBytes}
-	}
-	var all lineup
-	defer func() { all.kill() }()
-	loaded, err := own.loadOnce(func(now time.Time) (err error) {
-		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err != nil {
-			return err
-		}
-		return loadFleet(ctx, all, newFleet(f.Pods, usualPodLife, f.Native), f.Hours, fleetEnd(now))
-	})
-	if err == nil && all == nil {
-		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err == nil {
-			err = all.rest(ctx)
-		}
-	}
+	all, end, err := f.start(ctx, l)
+	defer all.kill()
 	if err != nil {
 		return err
 	}
 	l.printf("%s pods over %d hours. The machine: %s.\n", withCommas(f.Pods), f.Hours, describeMachine())
+	ranges, err := parseRanges(f.Ranges, f.Hours, end)
+	if err != nil {
+		return err
+	}
+	if first := end.Add(-time.Duration(f.Hours) * time.Hour); slices.ContainsFunc(ranges, func(r fleetRange) bool { return r.start().Before(first) }) {
+		l.printf("The samples do not cover the hour around a midnight, so it is left out. With --hours=25 they always do.\n")
+		ranges = slices.DeleteFunc(ranges, func(r fleetRange) bool { return r.night })
+	}
 	peaks, err := whileWriting(ctx, all, func(ctx context.Context) error {
-		if err := f.compare(ctx, l, all, "panel", panels, fleetEnd(loaded)); err != nil {
+		if err := f.compare(ctx, l, all, "panel", panels, ranges); err != nil {
 			return err
 		}
-		return f.compare(ctx, l, all, "variable", variables, fleetEnd(loaded))
+		return f.compare(ctx, l, all, "variable", variables, ranges)
 	})
 	if err != nil {
 		return err
@@ -92,25 +90,90 @@ func (f *fleet) run(ctx context.Context, l *lab) error {
 	for i, e := range all {
 		l.printf("| %s | %s |\n", e.title, figure(mb(peaks[i])))
 	}
-	return nil
+	for i := 0; i < len(ranges) && len(panels) > 0 && err == nil; i++ {
+		if f.Allocations {
+			err = printAllocations(ctx, l, all.ofQuorate(), panels, ranges[i])
+		}
+		if f.Clients > 0 && err == nil {
+			err = f.printThroughput(ctx, l, all, panels, ranges[i])
+		}
+	}
+	return err
+}
+
+// start returns the systems with the fleet's samples, and when these end. The caller kills them, also after an error.
+func (f *fleet) start(ctx context.Context, l *lab) (all lineup, end time.Time, err error) {
+	kind := "fleet"
+	if f.Native {
+		kind = "native"
+	}
+	own := l.part(f.Keep, fmt.Sprintf("%s-%d-%d-%s", kind, f.Pods, f.Hours, strings.Join(f.Systems, "+")))
+	if f.MemoryBytes != "" {
+		own.settings = []string{"memory_bytes: " + f.MemoryBytes}
+	}
+	loaded, err := own.loadOnce(func(now time.Time) (err error) {
+		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err != nil {
+			return err
+		}
+		return loadFleet(ctx, all, newFleet(f.Pods, usualPodLife, f.Native), f.Hours, fleetEnd(now))
+	})
+	if err != nil {
+		return all, end, err
+	}
+	if f.SmallCache {
+		all.kill()
+		size, err := f.dayBytes(own)
+		if err != nil {
+			return nil, end, err
+		}
+		const minPageCache = 1 << 20
+		cache := max(size/10, minPageCache)
+		l.printf("A day has %s MB of files, and Quorate's page cache %s MB.\n", figure(mb(size)), figure(mb(cache)))
+		all, own.settings = nil, append(own.settings, fmt.Sprintf("storage: {page_cache_bytes: %d}", cache))
+	}
+	if all == nil {
+		if all, err = f.Builds.startLineup(ctx, own, f.Systems); err == nil {
+			err = all.rest(ctx)
+		}
+	}
+	return all, fleetEnd(loaded), err
+}
+
+// dayBytes returns the size of the blocks of 24 hours on the first node of Quorate. Each node has all samples.
+func (f *fleet) dayBytes(own *lab) (int64, error) {
+	for _, data := range []string{"data", "cluster/node-1"} {
+		if dirs, _ := filepath.Glob(filepath.Join(own.dir, "*", data, "sets")); len(dirs) > 0 { // a bad pattern finds nothing
+			size, err := diskUsage(dirs[0], "")
+			return size * 24 / int64(f.Hours), err
+		}
+	}
+	return 0, fmt.Errorf("--small-cache needs a build of Quorate, and --systems is %v", f.Systems)
 }
 
 // compare prints a table of some queries for each range.
-func (f *fleet) compare(ctx context.Context, l *lab, all lineup, kind string, queries []fleetQuery, end time.Time) error {
+func (f *fleet) compare(ctx context.Context, l *lab, all lineup, kind string, queries []fleetQuery, ranges []fleetRange) error {
 	if len(queries) == 0 {
 		return nil
 	}
 	asking := turns{most: f.Times, patience: panelPatience, plain: !f.Gzip}
-	for _, hours := range f.Ranges {
-		table := newRatioTable(l, fmt.Sprintf("%s over %d h", kind, hours), all)
+	for _, r := range ranges {
+		table, firsts := newRatioTable(l, fmt.Sprintf("%s over %v", kind, r), all), make([][]float64, len(all))
 		for _, q := range queries {
-			took, err := asking.medians(ctx, all.readers(), q.path(hours, end))
+			took, err := asking.answerTimes(ctx, all.readers(), q.movingPath(r, f.Times))
 			if err != nil {
 				return fmt.Errorf("%s %q: %w", kind, q.name, err)
 			}
-			table.add(q.name, took)
+			table.add(q.name, mediansOf(took))
+			for i := range took {
+				firsts[i] = append(firsts[i], took[i][0])
+			}
 		}
 		table.end()
+		means := make([]float64, len(all))
+		for i := range means {
+			means[i] = geometricMean(firsts[i])
+		}
+		table.print("**first answers, geometric mean**", means)
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ type fleetSeries struct {
 // fleetTarget is some series with the same timestamps.
 type fleetTarget struct {
 	offset int64 // ms
-	// ownTime means that the exporter sets the timestamps, as cAdvisor does. Such series get no stale markers.
+	// ownTime means that the exporter sets the timestamps, as cAdvisor does. They are up to 15 s late,
+	// so those of some targets fall on both sides of a step. Such series get no stale markers.
 	ownTime bool
 	series  []fleetSeries
 }
@@ -180,7 +181,7 @@ func (p *fleetPart) newPod(number int) fleetPod {
 }
 
 func (p *fleetPart) newContainer(l string, load float64) *fleetTarget {
-	t := &fleetTarget{ownTime: true}
+	t := &fleetTarget{ownTime: true, offset: p.rng.Int64N(fleetInterval.Milliseconds())}
 	t.add("container_cpu_usage_seconds_total", l, p.counter(0.05*load, 1e6))
 	t.add("container_cpu_cfs_periods_total", l, p.counter(8, 1))
 	t.add("container_cpu_cfs_throttled_periods_total", l, p.counter(0.2*load, 1))

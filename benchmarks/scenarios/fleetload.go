@@ -13,9 +13,12 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
-// checkFleet checks the size of a fleet. The panels name the 32nd workload.
+// namedWorkloads is the number of workloads that the panels need: one of them names the 32nd.
+const namedWorkloads = 32
+
+// checkFleet checks the size of a fleet.
 func checkFleet(pods, hours int) error {
-	if least := 32 * podsOfWorkload; pods < least || pods%podsOfNode != 0 || hours < 1 {
+	if least := namedWorkloads * podsOfWorkload; pods < least || pods%podsOfNode != 0 || hours < 1 {
 		return fmt.Errorf("a fleet of %d pods over %d hours: want at least %d pods, in multiples of %d, and an hour", pods, hours, least, podsOfNode)
 	}
 	return nil
@@ -24,7 +27,8 @@ func checkFleet(pods, hours int) error {
 // fleetEnd returns when a fleet's samples end. VictoriaMetrics hides the last 30 s from queries.
 func fleetEnd(now time.Time) time.Time { return now.Add(-time.Minute).Truncate(fleetSlice) }
 
-// loadFleet sends all systems the same bytes, seals the past days, and waits until the systems rest.
+// loadFleet sends all systems the same bytes, seals the past days, and waits until the systems rest. In the
+// open day, Quorate is flushed between two slices, as it would be in real time.
 func loadFleet(ctx context.Context, all lineup, parts []*fleetPart, hours int, end time.Time) error {
 	next := end.Add(-time.Duration(hours) * time.Hour)
 	var senders [4]fleetSender
@@ -32,6 +36,11 @@ func loadFleet(ctx context.Context, all lineup, parts []*fleetPart, hours int, e
 	err := eachDay(ctx, end, days, sealers(all.readers()), func(ctx context.Context, writes *errgroup.Group, _, to time.Time) {
 		for ; next.Before(to) && writes.Wait() == nil; next = next.Add(fleetSlice) {
 			from := next
+			if from.After(end.Truncate(day)) {
+				if writes.Go(func() error { return all.flush(ctx) }); writes.Wait() != nil {
+					return
+				}
+			}
 			for n := range senders {
 				writes.Go(func() (err error) {
 					for i := n; i < len(parts) && err == nil; i += len(senders) {

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 )
 
 //go:embed fleetpanels.txt
@@ -36,9 +35,9 @@ func parsePanels(text string) (panels, variables []fleetQuery, err error) {
 	return panels, variables, nil
 }
 
-// path returns Grafana's request for some hours before a time. It has at most a thousand steps, of whole minutes.
-func (q fleetQuery) path(hours int, end time.Time) string {
-	values := url.Values{"start": {strconv.FormatInt(end.Unix()-int64(hours)*3600, 10)}, "end": {strconv.FormatInt(end.Unix(), 10)}, "nocache": {"1"}}
+// path returns Grafana's request for a range.
+func (q fleetQuery) path(r fleetRange) string {
+	values := url.Values{"start": {strconv.FormatInt(r.start().Unix(), 10)}, "end": {strconv.FormatInt(r.end.Unix(), 10)}, "nocache": {"1"}}
 	if q.text[0] == '/' {
 		path, selector, found := strings.Cut(q.text, " ")
 		if found {
@@ -46,8 +45,17 @@ func (q fleetQuery) path(hours int, end time.Time) string {
 		}
 		return path + "?" + values.Encode()
 	}
-	minutes := (hours*60 + 999) / 1000
-	values.Set("step", strconv.Itoa(minutes*60))
-	values.Set("query", strings.ReplaceAll(q.text, "$w", strconv.Itoa(max(4, minutes+1))+"m"))
+	values.Set("step", strconv.Itoa(r.stepMinutes()*60))
+	values.Set("query", q.expression(r))
 	return "/query_range?" + values.Encode()
+}
+
+// expression returns the text of a panel with Grafana's $__rate_interval.
+func (q fleetQuery) expression(r fleetRange) string {
+	return strings.ReplaceAll(q.text, "$w", strconv.Itoa(max(4, r.stepMinutes()+1))+"m")
+}
+
+// movingPath returns the request of each of some turns. Its range moves as that of a dashboard that is reloaded.
+func (q fleetQuery) movingPath(r fleetRange, turns int) func(turn int) string {
+	return func(turn int) string { return q.path(r.inTurn(turn, turns)) }
 }

@@ -153,7 +153,7 @@ func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	l := newServerLab(t, &out)
-	f := fleet{Systems: []string{"quorate"}, Pods: 160, Hours: 1, Ranges: []int{1}, MemoryBytes: "1GiB", Times: 1}
+	f := fleet{Systems: []string{"quorate"}, Pods: 160, Hours: 1, Ranges: []string{"1"}, MemoryBytes: "1GiB", Times: 1}
 	require.NoError(t, f.run(t.Context(), l))
 	panels, variables, err := f.queries()
 	require.NoError(t, err)
@@ -163,7 +163,19 @@ func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
 	}
 	require.Regexp(t, `\n\| Quorate \| [1-9][\d.,]+ \|\n$`, out.String(), "the peak memory")
 
-	// The second run has the data of the first.
+	require.Regexp(t, `\n\| \*\*first answers, geometric mean\*\* \| [\d.,]+ \|\n`, out.String())
+
+	// The other runs have the data of the first.
+	more := f
+	more.SmallCache, more.Allocations, more.Clients, more.Variants = true, true, 3, 20
+	more.Panels = filepath.Join(t.TempDir(), "panels.txt")
+	require.NoError(t, os.WriteFile(more.Panels, []byte("cpu | sum(rate(container_cpu_usage_seconds_total[$w]))\n"), 0o600))
+	out.Reset()
+	require.NoError(t, more.run(t.Context(), l))
+	require.Regexp(t, `^A day has [\d.]*[1-9][\d.]* MB of files`, out.String())
+	require.Regexp(t, `\n\| cpu \| 0\.00\d+ \| [\d.]*[1-9][\d.]* \|\n`, out.String(), "the answer and the allocations")
+	require.Regexp(t, `\n\| Quorate \| [\d.,]+ \| 1 \| [1-9][\d.,]+ \|\n$`, out.String(), "the answers a second and the peak memory")
+
 	f.Panels = filepath.Join(t.TempDir(), "panels.txt")
 	require.NoError(t, os.WriteFile(f.Panels, []byte("all pods | count(up) == 160\nwrites | last_over_time(ticks_total[2h] offset -1h)\nnothing | up == 2\n"), 0o600))
 	require.ErrorContains(t, f.run(t.Context(), l), `panel "nothing": Quorate has no series`)
@@ -172,7 +184,7 @@ func TestTheFleetAnswersAllPanelsAndAnEmptyOneIsAnError(t *testing.T) {
 func TestTheFleetAnswersThePanelsOfNativeHistograms(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	f := fleet{Systems: []string{"quorate"}, Native: true, Pods: 160, Hours: 1, Ranges: []int{1}, Times: 1}
+	f := fleet{Systems: []string{"quorate"}, Native: true, Pods: 160, Hours: 1, Ranges: []string{"1"}, Times: 1}
 	require.NoError(t, f.run(t.Context(), newServerLab(t, &out)))
 	require.Contains(t, out.String(), "| heatmap of one namespace |")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -63,6 +64,23 @@ func (all lineup) readers() (servers []*server) {
 // sealers returns the servers that are Quorate's.
 func sealers(servers []*server) []*server {
 	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return s.admin == "" })
+}
+
+// ofQuorate returns the systems that are builds of Quorate.
+func (all lineup) ofQuorate() lineup {
+	return slices.DeleteFunc(slices.Clone(all), func(e entrant) bool { return e.program != "" })
+}
+
+// flush has each node of Quorate write its memcaches to files.
+func (all lineup) flush(ctx context.Context) error {
+	for _, e := range all.ofQuorate() {
+		for _, s := range e.servers {
+			if _, err := s.call(ctx, http.MethodPost, s.admin+"/api/v1/admin/flush", nil); err != nil {
+				return fmt.Errorf("%s: %w", e.title, err)
+			}
+		}
+	}
+	return nil
 }
 
 // write sends a request of remote write to each system. The number selects the node.

@@ -37,14 +37,19 @@ func (t *ratioTable) row(name string, cell func(column int) string) {
 
 // add prints a row with a time for each system.
 func (t *ratioTable) add(name string, ms []float64) {
+	for i, v := range t.print(name, ms) {
+		t.columns[i] = append(t.columns[i], v)
+	}
+}
+
+// print is add for a row that the summary leaves out. It returns the cells.
+func (t *ratioTable) print(name string, ms []float64) []float64 {
 	cells := slices.Clone(ms)
 	for _, own := range ms[:t.systems-1] {
 		cells = append(cells, ms[t.systems-1]/own)
 	}
-	for i, v := range cells {
-		t.columns[i] = append(t.columns[i], v)
-	}
 	t.row(name, func(i int) string { return figure(cells[i]) })
+	return cells
 }
 
 // end prints the summary of at least one row.
