@@ -83,6 +83,14 @@ func (r retentionRule) oldest(tenant string, ls labels.Labels) int64 {
 	return max(r.policy, r.general) / dayMs * dayMs
 }
 
+// border returns the time at which the hidden samples end.
+func (r retentionRule) border() int64 {
+	if r.filter != 0 {
+		return max(r.general, r.filter) / dayMs * dayMs
+	}
+	return max(r.policy, r.general, firstMidnight)
+}
+
 // newDashboardHistory starts the nodes shortly before the last midnight, and writes the days until then.
 // The number of the round decides where the crowd of pods is, and which page caches are small.
 func newDashboardHistory(t *testing.T, rng *rand.Rand, round int) *dashboardHistory {
@@ -166,17 +174,21 @@ func (h *dashboardHistory) nearFocus() int64 {
 // historyChange is one kind of event.
 type historyChange struct {
 	make func()
-	// atFront means that it happens among the newest samples. neutral means that it changes no answer.
-	atFront, neutral bool
+	// focus draws the time near which it happens.
+	focus func() int64
+	// neutral means that it changes no answer.
+	neutral bool
 }
 
 // changes returns all kinds of events, in a random order.
 func (h *dashboardHistory) changes() []historyChange {
+	front := func() int64 { return h.front }
 	all := []historyChange{
-		{make: h.advance, atFront: true}, {make: h.advance, atFront: true}, {make: h.writeLatePods}, {make: h.writeLateSamples}, {make: h.deleteSome},
-		{make: h.shortenRetention}, {make: func() { h.retain(retentionRule{}) }},
-		{make: h.flush, neutral: true}, {make: h.flush, neutral: true}, {make: h.cleanTombstones, neutral: true}, {make: h.seal, neutral: true},
-		{make: h.cut, atFront: true, neutral: true}, {make: h.changeLeaders, atFront: true, neutral: true},
+		{h.advance, front, false}, {h.advance, front, false}, {h.writeLatePods, h.place, false}, {h.writeLateSamples, h.place, false},
+		{h.deleteSome, h.place, false}, {h.shortenRetention, func() int64 { return h.nextRetention().border() }, false},
+		{func() { h.retain(retentionRule{}) }, func() int64 { return h.retention.border() }, false},
+		{h.flush, h.place, true}, {h.flush, front, true}, {h.cleanTombstones, h.place, true}, {h.seal, h.place, true},
+		{h.cut, front, true}, {h.changeLeaders, front, true},
 	}
 	h.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
@@ -324,7 +336,9 @@ func (h *dashboardHistory) seal() {
 			at -= dayMs
 		}
 		h.note("seal of %v on %d nodes", n.meta.Client.Map().Bucket(podsPolicy, at).Range, len(n.meta.Client.Map().Nodes()))
-		n.client().Seal(h.t, time.UnixMilli(at), nil)
+		var sealed admin.SealedBucket
+		n.client().Operate(h.t, http.MethodPost, "seal?policy=pods&start="+apiTime(at), &sealed)
+		require.True(h.t, slices.ContainsFunc(sealed.Sets, func(s admin.SealedSet) bool { return s.Samples > 0 }) || h.front-at < 4*hourMs, "only a short bucket between cuts may be empty: %+v", sealed)
 	})
 }
 
@@ -374,12 +388,15 @@ func (h *dashboardHistory) changeLeaders() {
 	}
 }
 
-// shortenRetention hides old samples: by the policy, by a tenant's retention, by a filter, or all but a filter's.
+// nextRetention hides old samples: by the policy, by a filter, by a tenant's retention, or all but a filter's.
+func (h *dashboardHistory) nextRetention() retentionRule {
+	const first = firstMidnight + outageStart + minuteMs
+	rules := []retentionRule{{policy: first}, {filter: first + dayMs}, {general: first + dayMs}, {general: first + dayMs, filter: first - dayMs}}
+	return rules[h.shortenings%len(rules)]
+}
+
 func (h *dashboardHistory) shortenRetention() {
-	first := firstMidnight + outageStart + minuteMs
-	some := first + pick(h.rng, 0, dayMs)
-	rules := []retentionRule{{policy: first}, {filter: some}, {general: some}, {general: first + dayMs, filter: first - dayMs}}
-	h.retain(rules[h.shortenings%len(rules)])
+	h.retain(h.nextRetention())
 	h.shortenings++
 }
 

@@ -97,9 +97,7 @@ func (c *dashboardCheck) run(expressions int) {
 	due := make([][]*panel, drawing+len(changes))
 	for pass := range due {
 		next := changes[pass%len(changes)]
-		if c.focus = c.place(); next.atFront {
-			c.focus = c.front
-		}
+		c.focus = next.focus()
 		for i := pass; pass < drawing && i < expressions; i += drawing {
 			p := new(c.newPanel())
 			for _, later := range []int{0, 1, 2 + c.rng.IntN(len(changes)-2), len(changes)} {
