@@ -98,18 +98,25 @@ func TestProtocol35WithoutAMajorityAllAreKeptAndTheAlarmSurvivesARestart(t *test
 		c, sick, others := newSkipping(t, false)
 		set, well, away := c.set().ID, others[0], others[1]
 		disagrees := func(r *rig) bool { return slices.Equal(r.manager.Disagreeing(), []setID{set}) }
+		isSound := func(r *rig) bool {
+			replica, err := r.manager.cfg.Replicas.Get(set)
+			return err == nil && replica.IsSound()
+		}
 		away.close(t)
 		c.compareUntil(t, "the dispute", func() bool { return disagrees(sick) && disagrees(well) })
+		require.False(t, isSound(sick))
 		for _, r := range []*rig{sick, well} {
 			r.close(t)
 			r.start(t, nil)
 			testwait.For(t, "the dispute to be known again", func() bool { return testutil.ToFloat64(r.manager.metrics.disagreeing) == 1 })
 			require.Empty(t, r.manager.Damaged())
+			require.False(t, isSound(r), "queries must leave the set to its leader")
 		}
 		away.start(t, nil)
 		c.compareUntil(t, "the third replica to decide", func() bool { return sick.tellsBroken(set) && !disagrees(well) })
 		require.False(t, disagrees(sick))
 		require.Empty(t, well.manager.Damaged())
+		require.True(t, isSound(well))
 	})
 }
 
