@@ -93,9 +93,11 @@ func (r *indexReader) valuesOf(ctx context.Context, series selection.Set, name s
 		found, series = r.valuesOfRuns(series, name, count)
 	}
 	if series.Count() < count {
+		found = slices.Grow(found, series.Count())
+		last := uint32(selection.NoLabel)
 		err = r.EachLabel(ctx, name, series, func(_, id uint32) error {
-			if id != selection.NoLabel {
-				found = append(found, id)
+			if id != selection.NoLabel && id != last {
+				found, last = append(found, id), id
 			}
 			return nil
 		})
@@ -143,14 +145,17 @@ func (r *indexReader) valuesOfRuns(series selection.Set, name string, maxRuns in
 
 // LabelNames returns the label names of the live series that match, in order.
 func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matcher) ([]string, error) {
-	series, err := selection.Select(ctx, r, selection.OrAll(matchers))
+	if len(matchers) > 0 {
+		return selection.LabelNames(ctx, r, matchers)
+	}
+	series, err := selection.Select(ctx, r, selection.OrAll(nil))
 	if err != nil {
 		return nil, fmt.Errorf("label names: %w", err)
 	}
-	if len(matchers) > 0 || len(series) == 0 {
-		return r.LabelNamesFor(ctx, series.Postings())
+	names := []string{}
+	if len(series) == 0 {
+		return names, nil
 	}
-	var names []string
 	for _, n := range r.nameNumbers() {
 		if name := r.tv.view.names[n].text; r.anyHas(ctx, series, name) {
 			names = append(names, name)

@@ -126,11 +126,7 @@ func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matche
 	if len(matchers) == 0 {
 		return r.liveNames(ctx)
 	}
-	series, err := selection.Select(ctx, r, matchers)
-	if err != nil {
-		return nil, fmt.Errorf("label names: %w", err)
-	}
-	return r.LabelNamesFor(ctx, series.Postings())
+	return selection.LabelNames(ctx, r, matchers)
 }
 
 // LabelNamesFor returns the label names of the series of a postings list, in order.
