@@ -242,10 +242,10 @@ func (c *dashboardCheck) requireKernels() {
 				}
 			}
 		}
-		require.Greater(c.t, counters["evaluations_total kernels"], 5*counters["evaluations_total engine"], counters)
-		require.Positive(c.t, counters["steps_total cache"], counters)
+		require.Greater(c.t, counters["evaluations_total kernels"], 5*counters["evaluations_total engine"], "%v", counters)
+		require.Positive(c.t, counters["steps_total cache"], "%v", counters)
 		if len(d.nodes) == 1 { // on a cluster, a read may fail in an election
-			require.Zero(c.t, counters["fallbacks_total read_failed"], counters)
+			require.Zero(c.t, counters["fallbacks_total read_failed"], "%v", counters)
 		}
 	}
 }
