@@ -78,8 +78,7 @@ func (e *evaluation) results(ctx context.Context, room kernel.Room) ([]*kernel.R
 // mergesStates reports whether windows that span segments are evaluated from states. A merged sum may
 // differ from Prometheus' in its last bits. That is not worth it for a window of less than a day.
 func mergesStates(plan *kernel.Plan) bool {
-	sums := plan.Function == kernel.SumOverTime || plan.Function == kernel.AverageOverTime
-	return plan.Function.HasStates() && (!sums || plan.Window >= kernel.LongWindow)
+	return plan.Function.HasStates() && (!plan.Function.Sums() || plan.Window >= kernel.LongWindow)
 }
 
 func (e *evaluation) isLong() bool { return len(e.segments) >= manySegments }

@@ -18,11 +18,11 @@ func (f Function) constantOf(values []float64) (v float64, ok bool) {
 	if v-v != 0 || values[n-1] != v { // v-v is NaN for NaN and infinities
 		return 0, false
 	}
-	switch f {
-	case Newest, MinOverTime, MaxOverTime, FirstOverTime, LastOverTime:
-	case Rate, Increase, Delta, InstantRate, InstantDelta, Changes, Resets:
+	switch functions[f].ofConstant {
+	case sameValue:
+	case zeroValue:
 		v = 0
-	default:
+	case varies:
 		return 0, false
 	}
 	bits := unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 8*n)

@@ -24,14 +24,6 @@ func (p *Plan) IsRate() bool { return p.Function == Rate || p.Function == Increa
 // TakesHistograms reports whether kernels can evaluate the plan for native histograms. They have no states.
 func (p *Plan) TakesHistograms() bool { return len(p.Slices) == 0 }
 
-// picks reports whether the function returns one of the samples.
-func (f Function) picks() bool { return f == Newest || f == FirstOverTime || f == LastOverTime }
-
-// keepsHistograms reports whether the function of histograms is a histogram.
-func (f Function) keepsHistograms() bool {
-	return f.picks() || f.sums() || f == Rate || f == Increase || f == Delta || f == InstantRate || f == InstantDelta
-}
-
 // KeepsHistograms reports whether the operation makes a histogram of a histogram.
 func (o Operation) KeepsHistograms() bool {
 	return o.Operator == Multiply || o.Operator == Divide && !o.ConstantFirst

@@ -102,7 +102,7 @@ func (t *thinnedTable) maySkip(more *histograms.Table, row int) bool {
 	case p.IsRate() || p.Function == Resets:
 		return more.IsSameCounter(row, p.StartTimestamps) && more.IsSameCounter(row+1, p.StartTimestamps)
 	default:
-		return !p.Function.sums() && p.Function != Changes
+		return !p.Function.Sums() && p.Function != Changes
 	}
 }
 

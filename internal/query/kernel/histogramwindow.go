@@ -242,7 +242,7 @@ func (h *histogramEvaluator) setLine(f *frame, step int) {
 	}
 	h.line = resized(h.line, f.width())
 	switch function := h.plan.Function; {
-	case function.sums():
+	case function.Sums():
 		h.setSum(f)
 	case function == InstantRate:
 		h.setDifference(f, step)

@@ -197,7 +197,7 @@ func FuzzMerger(f *testing.F) {
 		f.Add([]byte(statesOf(p, c, p.Merger(f.Context(), everyStep(p), Room{}).slices, labels.FromStrings("a", "b"))[0]), uint8(Rate), i > 0, i > 1)
 	}
 	f.Fuzz(func(t *testing.T, states []byte, function uint8, starts, long bool) {
-		p := planOf(Function(function), starts, long)
+		p := planOf(Function(int(function)%len(functions)), starts, long)
 		if !p.Function.HasStates() {
 			return
 		}

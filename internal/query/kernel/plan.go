@@ -56,46 +56,6 @@ type Plan struct {
 	Long bool
 }
 
-// Function is a function over the samples in a window.
-type Function uint8
-
-// The functions. Messages between nodes contain these numbers.
-const (
-	Newest Function = iota // a plain selector
-	Rate
-	Increase
-	Delta
-	SumOverTime
-	CountOverTime
-	MinOverTime
-	MaxOverTime
-	LastOverTime
-	FirstOverTime
-	PresentOverTime
-	AverageOverTime
-	DeviationOverTime // standard deviation
-	VarianceOverTime
-	Changes
-	Resets
-	InstantRate // irate
-	InstantDelta
-	QuantileOverTime
-	Derivative
-	PredictLinear
-	Timestamp      // the time of the newest sample, in seconds
-	Listed         // a Census of the storages in the window of one step; it reads no sample
-	StartTimestamp // that of the newest sample, in seconds; it needs Plan.StartTimestamps
-)
-
-// selects reports whether the function takes the newest sample, even if that is a stale marker.
-func (f Function) selects() bool { return f == Newest || f == Timestamp || f == StartTimestamp }
-
-// leastSamples returns the number of samples that a window needs for a value.
-func (f Function) leastSamples() uint32 {
-	const needTwo = 1<<Rate | 1<<Increase | 1<<Delta | 1<<InstantRate | 1<<InstantDelta | 1<<Derivative | 1<<PredictLinear
-	return 1 + uint32(needTwo)>>f&1
-}
-
 // Aggregation is an aggregation over series.
 type Aggregation uint8
 
@@ -145,8 +105,7 @@ func (p *Plan) Range() (mint, maxt int64) {
 
 // DropsName reports whether the results have no metric name, type and unit.
 func (p *Plan) DropsName() bool {
-	keeps := p.Function == Newest || p.Function == FirstOverTime || p.Function == LastOverTime
-	return !keeps || slices.ContainsFunc(p.Operations, Operation.dropsName)
+	return !p.Function.picks() || slices.ContainsFunc(p.Operations, Operation.dropsName)
 }
 
 // Labels returns the names of the labels that identify a series' group or, without an

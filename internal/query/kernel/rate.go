@@ -56,7 +56,7 @@ func (e *Evaluator) setFactors(times []int64) {
 	ws.factors = resized(ws.factors, len(ws.to))
 	for _, s := range ws.stretches {
 		factors, from, to := ws.factors[s.from:s.to], ws.from[s.from:s.to], ws.to[s.from:s.to]
-		if p.Function == InstantRate || p.Function == InstantDelta {
+		if p.Function.takesLastTwo() {
 			for i, n := range to {
 				factors[i] = float64(times[n-1]-times[n-2]) / 1000
 			}

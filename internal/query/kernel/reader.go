@@ -99,8 +99,8 @@ func (r *reader) reserve(c *Columns) error {
 // made from states, so that they are equal to Prometheus' to the bit.
 func (p *Plan) seeks() bool {
 	f := p.Function
-	return p.Steps() <= fewSteps && f.HasStates() && f != InstantRate && f != InstantDelta && f != StartTimestamp &&
-		(!f.sums() && !p.SumsResets() || p.Steps() == 0)
+	return p.Steps() <= fewSteps && f.HasStates() && !f.takesLastTwo() && f != StartTimestamp &&
+		(!f.Sums() && !p.SumsResets() || p.Steps() == 0)
 }
 
 // read calls visit with the row of each series that has a value. The row begins at step first, has

@@ -14,7 +14,7 @@ func (e *Evaluator) running(s stretch, values []float64) bool {
 		e.runningCounts(s, values, differs)
 	case f == Resets:
 		e.runningCounts(s, values, falls)
-	case f.sums() && addsExactly(values[ws.from[s.from]:ws.to[s.to-1]]):
+	case f.Sums() && addsExactly(values[ws.from[s.from]:ws.to[s.to-1]]):
 		e.runningSums(s, values)
 	default:
 		return false

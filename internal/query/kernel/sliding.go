@@ -69,7 +69,7 @@ func (t *Timeline) valueOf(p *Plan, w Slice, samples *Samples) (v float64, enoug
 	n := newest.to - oldest.from
 	samples.Counted += int64(n)
 	samples.Read += int64(min(n, newest.to-t.read))
-	if t.read = newest.to; n < t.function.leastSamples() && !t.oneSampleSuffices(w) {
+	if t.read = newest.to; n < t.function.minSamples() && !t.oneSampleSuffices(w) {
 		return 0, false
 	}
 	samples.Windows++

@@ -4,11 +4,6 @@ package kernel
 // cumulative counter keeps its start until it restarts, and each delta has a new one. The rules
 // below are those of Prometheus' use-start-timestamps.
 
-// UsesStarts reports whether start timestamps can change the function's values.
-func (f Function) UsesStarts() bool {
-	return f == Rate || f == Increase || f == InstantRate || f == Resets || f == StartTimestamp
-}
-
 // isKnownStart reports whether a start lies before its sample. OpenTelemetry sends the sample's own
 // time if it does not know the start.
 func isKnownStart(start, time int64) bool { return start != 0 && start < time }

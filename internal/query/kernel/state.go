@@ -24,25 +24,10 @@ type state struct {
 	firstEvent, endEvent uint32
 }
 
-// HasStates reports whether the function can be evaluated from states. The others need all
-// samples of a window at once.
-func (f Function) HasStates() bool {
-	return f != DeviationOverTime && f != VarianceOverTime && (f < QuantileOverTime || f.selects())
-}
-
-// listsResets reports whether states have the value before each reset. A sum of these values
-// would round differently than Prometheus does; but see Plan.SumsResets.
-func (f Function) listsResets() bool { return f == Rate || f == Increase }
-
-func (f Function) sums() bool { return f == SumOverTime || f == AverageOverTime }
-
-// combines reports whether a and b of a state depend on all of its values.
-func (f Function) combines() bool { return f.sums() || f == MinOverTime || f == MaxOverTime }
-
 // combine returns a and b for two neighbouring states of a function that combines.
 func (f Function) combine(a, b, laterA, laterB float64) (float64, float64) {
 	switch {
-	case f.sums():
+	case f.Sums():
 		return addTo(a, b+laterB, laterA)
 	case a != a, f == MinOverTime && laterA < a, f == MaxOverTime && laterA > a:
 		return laterA, 0
@@ -55,7 +40,7 @@ func (s *state) join(f Function, later *state) {
 	switch {
 	case f.combines():
 		s.a, s.b = f.combine(s.a, s.b, later.a, later.b)
-	case f != InstantRate && f != InstantDelta:
+	case !f.takesLastTwo():
 		s.b = later.b
 	case later.to-later.from > 1:
 		s.first, s.a, s.b = later.first, later.a, later.b

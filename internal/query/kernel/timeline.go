@@ -51,7 +51,7 @@ func (t *Timeline) EndsSuffice(d *summary.Day) bool {
 	switch f := t.function; {
 	case d.Markers, t.starts != nil && d.Starts.Kind != summary.Cumulative:
 		return false
-	case f.sums() || f == Changes:
+	case f.Sums() || f == Changes:
 		return d.Changes == 0
 	case f.combines() || f.listsResets() || f == Resets:
 		return d.Falls == 0
@@ -118,7 +118,7 @@ func (t *Timeline) Cut() { t.open = false }
 func (t *Timeline) AddEnds(first, last int64, n int, firstValue, lastValue float64) {
 	t.addBorder(first, firstValue)
 	a, b := firstValue, lastValue
-	if t.function.sums() {
+	if t.function.Sums() {
 		a = firstValue * float64(n)
 		b = math.FMA(firstValue, float64(n), -a) // the exact error of the product
 		t.huge = t.huge || isHuge(firstValue)
@@ -148,7 +148,7 @@ func (t *Timeline) AddValues(first, last int64, values []float64) {
 		s.a = least(values)
 	case f == MaxOverTime:
 		s.a = greatest(values)
-	case f.sums():
+	case f.Sums():
 		s.a, s.b = 0, 0
 		for _, v := range values {
 			s.a, s.b = addTo(s.a, s.b, v)
@@ -165,8 +165,8 @@ func (t *Timeline) AddSamples(times []int64, values []float64, starts Starts) {
 		if n < 0 || t.function.selects() { // for which a marker is a value
 			n = len(values)
 		}
-		switch instant := t.function == InstantRate || t.function == InstantDelta; {
-		case n > 1 && instant:
+		switch {
+		case n > 1 && t.function.takesLastTwo():
 			t.SetStarts(starts.At(n-2), starts.At(n-1))
 			t.AddEnds(times[n-2], times[n-1], n, values[n-2], values[n-1])
 		case n > 0 && len(starts) > 1:

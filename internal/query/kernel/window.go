@@ -58,7 +58,7 @@ func (ws *windows) set(p *Plan, times []int64, vectors bool) {
 	end := p.windowEnd(ws.first)
 	if n == 1 && !p.Function.selects() {
 		ws.from[0], ws.to[0] = int32(upTo(times, end-p.Window)), int32(upTo(times, end))
-		ws.findEnough(int32(p.Function.leastSamples()), false)
+		ws.findEnough(int32(p.Function.minSamples()), false)
 		ws.samples.Read = ws.samples.Counted
 		return
 	}
@@ -74,7 +74,7 @@ func (ws *windows) set(p *Plan, times []int64, vectors bool) {
 		countUpTo(ws.from, times, end-p.Window, p.Step, vectors)
 		countUpTo(ws.to, times, end, p.Step, vectors)
 	}
-	ws.findEnough(int32(p.Function.leastSamples()), vectors)
+	ws.findEnough(int32(p.Function.minSamples()), vectors)
 	if ws.samples.Read = ws.samples.Counted; p.Window > p.Step {
 		ws.samples.Read = int64(ws.to[n-1] - ws.from[0])
 	}

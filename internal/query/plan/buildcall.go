@@ -10,16 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 )
 
-// rangeFunctions are those that kernels evaluate.
-var rangeFunctions = map[string]kernel.Function{
-	"rate": kernel.Rate, "increase": kernel.Increase, "delta": kernel.Delta, "irate": kernel.InstantRate, "idelta": kernel.InstantDelta,
-	"changes": kernel.Changes, "resets": kernel.Resets, "deriv": kernel.Derivative, "predict_linear": kernel.PredictLinear,
-	"sum_over_time": kernel.SumOverTime, "avg_over_time": kernel.AverageOverTime, "count_over_time": kernel.CountOverTime,
-	"min_over_time": kernel.MinOverTime, "max_over_time": kernel.MaxOverTime, "quantile_over_time": kernel.QuantileOverTime,
-	"first_over_time": kernel.FirstOverTime, "last_over_time": kernel.LastOverTime, "present_over_time": kernel.PresentOverTime,
-	"stddev_over_time": kernel.DeviationOverTime, "stdvar_over_time": kernel.VarianceOverTime,
-}
-
 // histogramTotals are the functions that kernels apply to native histograms.
 var histogramTotals = map[string]kernel.Operator{
 	"histogram_count": kernel.CountOfHistogram, "histogram_sum": kernel.SumOfHistogram, "histogram_avg": kernel.AverageOfHistogram,
@@ -27,7 +17,7 @@ var histogramTotals = map[string]kernel.Operator{
 
 func (b builder) call(c *parser.Call, at steps) *node {
 	name, anyValue := c.Func.Name, aggregation{kind: kernel.Group}
-	if f, ok := rangeFunctions[name]; ok {
+	if f, ok := kernel.RangeFunction(name); ok {
 		return b.rangeFunction(c, f, at)
 	}
 	if name == "absent_over_time" {
