@@ -2,8 +2,6 @@ package sampletext
 
 import (
 	"encoding/binary"
-	"math"
-	"math/bits"
 	"slices"
 	"strconv"
 )
@@ -71,30 +69,4 @@ func PutInt(to *Field, number int64) int {
 		return at + 8
 	}
 	return len(strconv.AppendInt(to[:0], number, 10))
-}
-
-// PutFloat writes the shortest text that is read as the same float, as Prometheus' API does, and
-// returns its length.
-func PutFloat(to *Field, v float64) int {
-	whole := int64(v)
-	if uint64(whole) < 1<<53 && math.Float64bits(float64(whole)) == math.Float64bits(v) {
-		return PutInt(to, whole)
-	}
-	// No two decimals of up to 15 digits are the same float. So one that gives v is its shortest text.
-	scale, padding := int64(1e8), int64(1)
-	if v >= 1e9 {
-		scale, padding = 1e3, 1e5
-	} else if v >= 1e7 {
-		scale, padding = 1e6, 1e2
-	}
-	if units := int64(v*float64(scale) + 0.5); v >= 1e-6 && v < 1e12 && float64(units)/float64(scale) == v {
-		at, fraction := PutInt(to, whole)&15, digits(uint64((units-whole*scale)*padding))
-		to[at] = '.'
-		binary.LittleEndian.PutUint64(to[at+1:], fraction|zeros)
-		return at + 9 - bits.LeadingZeros64(fraction)>>3
-	}
-	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e21) {
-		return len(strconv.AppendFloat(to[:0], v, 'e', -1, 64))
-	}
-	return len(strconv.AppendFloat(to[:0], v, 'f', -1, 64))
 }

@@ -11,6 +11,8 @@ import (
 	jsoniter "github.com/json-iterator/go"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/jsonutil"
+
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // marshaled returns what a function of Prometheus' codec writes.
@@ -26,8 +28,11 @@ func TestFloatsHaveTheTextOfPrometheus(t *testing.T) {
 	for power := -10; power < 24; power++ {
 		all = append(all, math.Pow10(power), math.Pow10(power)-1, math.Pow10(power)-0.001)
 	}
-	for range 20_000 {
-		all = append(all, float64(rng.Uint64()>>rng.IntN(64))/math.Pow10(rng.IntN(11)), math.Float64frombits(rng.Uint64()))
+	for power := -22; power < 55; power++ { // the last have ties
+		all = append(all, math.Ldexp(1, power), math.Ldexp(float64(1<<52+1+2*rng.IntN(1<<20)), power-52))
+	}
+	for range testsize.Of(20_000, 5_000_000) {
+		all = append(all, math.Ldexp(1+rng.Float64(), rng.IntN(75)-21), math.Ldexp(float64(rng.Uint32()), rng.IntN(50)-40), float64(rng.Uint64()>>rng.IntN(64))/math.Pow10(rng.IntN(11)), math.Float64frombits(rng.Uint64()))
 	}
 	var f Field
 	for _, near := range all {
