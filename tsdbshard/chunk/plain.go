@@ -1,5 +1,10 @@
 package chunk
 
+import (
+	"encoding/binary"
+	"math/bits"
+)
+
 // plainColumn is a column of the usual kind: decimals or timestamps without rare values, whose
 // residuals have one width and no patches. A memcache has a column for each 16 samples, so reading
 // its head must take no longer than these.
@@ -37,6 +42,17 @@ func (p *plainColumn) read(b []byte, n int) bool {
 
 // shortUvarint reads a number below 2^63. If there is none, next is beyond the end of b.
 func shortUvarint(b []byte, at int) (u uint64, next int) {
+	const continued = 0x8080808080808080
+	if at+8 <= len(b) { // the length of a number is hard to predict, so this has no branch on it
+		u = binary.LittleEndian.Uint64(b[at:])
+		if ends := ^u & continued; ends != 0 {
+			u &= (ends ^ (ends - 1)) &^ continued
+			u = u&0x007f007f007f007f | u&0x7f007f007f007f00>>1
+			u = u&0x00003fff00003fff | u&0x3fff00003fff0000>>2
+			return u&0xfffffff | u>>32<<28, at + bits.TrailingZeros64(ends)>>3 + 1
+		}
+		u = 0
+	}
 	for shift := 0; uint(at) < uint(len(b)) && shift < 63; shift += 7 {
 		c := b[at]
 		u |= uint64(c&0x7f) << shift
