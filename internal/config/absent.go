@@ -7,6 +7,7 @@ import "strings"
 type spelled struct {
 	buckets   uint // a bit for each of bucketSettings
 	memcaches bool
+	pageCache bool
 }
 
 // noteSpelled must be called after all settings are read.
@@ -20,6 +21,8 @@ func (l *loader) noteSpelled() {
 	_, memcache := l.origins["flush.max_memcache_bytes"]
 	_, allMemcaches := l.origins["flush.max_total_memcache_bytes"]
 	c.spelled.memcaches = (memcache || allMemcaches) && c.MemcachesMayGrow()
+	_, pageCache := l.origins["storage.page_cache_bytes"]
+	c.spelled.pageCache = pageCache && c.Storage.PageCacheBytes == Default().Storage.PageCacheBytes
 }
 
 // name returns the path without its section.

@@ -14,6 +14,7 @@ func (c Config) ShareMemory(limit int64) Config {
 	defaults := Default()
 	p := memory.NewPlan(limit, memory.Settings{
 		Budgets: c.budgets(), Defaults: defaults.budgets(), OneWrite: int64(c.Write.MaxDecodedBytes), OneMemcache: int64(c.Flush.MaxMemcacheBytes),
+		PageCacheChosen: c.spelled.pageCache,
 	})
 	c.setBudgets(p.Budgets)
 	c.lowered = p.Lowered

@@ -1,13 +1,19 @@
 package config
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
 
 func TestBudgetsFitIntoTheMemory(t *testing.T) {
 	budgets := func(c Config) Bytes {
 		return c.Write.MaxInFlightBytes + c.Query.MaxMemoryBytes + c.Query.MaxRemoteBytes + c.Query.ResultCacheBytes + c.Flush.MaxTotalMemcacheBytes + c.Storage.PageCacheBytes
 	}
-	if c := Default(); c.ShareMemory(int64(16*GiB)) != c {
-		t.Error("16 GiB are enough for the defaults, yet one changed")
+	if c := Default(); c.ShareMemory(int64(4*GiB)) != c {
+		t.Error("4 GiB are enough for the defaults, yet one changed")
 	}
 	if c := Default().ShareMemory(int64(GiB)); budgets(c) > 768*MiB || budgets(c) < 700*MiB || c.Query.MaxMemoryBytes < 150*MiB {
 		t.Errorf("with 1 GiB, the budgets are %v together and %v for queries", budgets(c), c.Query.MaxMemoryBytes)
@@ -25,5 +31,21 @@ func TestBudgetsFitIntoTheMemory(t *testing.T) {
 	*l.config = Default().ShareMemory(int64(64 * MiB))
 	if l.checkTogether(); len(l.errs) > 0 {
 		t.Errorf("with 64 MiB, the settings contradict each other: %v", l.errs)
+	}
+}
+
+func TestThePageCacheGrowsUnlessItIsSet(t *testing.T) {
+	for text, want := range map[string]Bytes{
+		"{}":                                 128 * MiB,
+		"storage: {page_cache_bytes: 64MiB}": 64 * MiB,
+		"storage: {page_cache_bytes: 65MiB}": 65 * MiB,
+	} {
+		path := filepath.Join(t.TempDir(), "quorate.yml")
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		c, err := Load(path)
+		require.NoError(t, err)
+		shared := c.ShareMemory(int64(8 * GiB))
+		require.Equal(t, want, shared.Storage.PageCacheBytes, text)
+		require.Equal(t, c, shared.asWritten(), text)
 	}
 }

@@ -254,7 +254,7 @@ func storageSettings(c *Config) []setting {
 			durationValue{&c.Flush.MaxAge, time.Second, day}},
 		{"flush.shutdown_timeout", "How long a stopping server may flush logs of 1 MiB or more, to shorten its next start.",
 			durationValue{&c.Flush.ShutdownTimeout, 0, hour}},
-		{"storage.page_cache_bytes", "The memory for recently read pages of blocks.",
+		{"storage.page_cache_bytes", "The memory for recently read pages of blocks, and for what queries derive from labels. If absent, it grows with a large `memory_bytes`, up to 256MiB.",
 			bytesValue{&c.Storage.PageCacheBytes, MiB, 1024 * GiB}},
 		{"storage.trash_keep", "How long unneeded files stay in `data_dir`/trash. Logs and blocks left by seals go earlier if they exceed both 256 MiB and the node's sealed files.",
 			durationValue{&c.Storage.TrashKeep, time.Second, year}},

@@ -49,6 +49,7 @@ var rows = []struct {
 	{"counts of the [use of metrics](usage.md)", func(p *memory.Plan) int64 { return p.MetricUse }},
 	{"small seals together", func(p *memory.Plan) int64 { return p.SmallSeals }},
 	{"a list of series", func(p *memory.Plan) int64 { return p.List }},
+	{"rows that queries use again, at most 64 MiB a core", func(p *memory.Plan) int64 { return p.RowBuffers }},
 	{"a single query, at least", func(p *memory.Plan) int64 { return p.MinQuery }},
 }
 
@@ -77,7 +78,7 @@ func TestThePlanFitsEveryLimit(t *testing.T) {
 
 func TestWithoutALimitNothingIsLowered(t *testing.T) {
 	p := defaultPlan(0)
-	require.Equal(t, &memory.Plan{Budgets: defaultPlan(64 * gib).Budgets}, p)
+	require.Equal(t, &memory.Plan{Budgets: defaultPlan(4 * gib).Budgets}, p)
 	require.EqualValues(t, math.MaxInt64, full(p).SpareForMemcaches(p))
 }
 

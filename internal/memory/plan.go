@@ -9,6 +9,9 @@ const (
 	// budgetsPart is the part of the limit that all Budgets must fit into.
 	budgetsPart = 0.75
 
+	// The page cache gets a 64th of a large limit, up to what the memcaches can spare.
+	pageCacheShare, maxGrownPageCache = 64, 256 * mib
+
 	// MaxMetricUse is the maximum of Shares.MetricUse. It holds about 200,000 queried metrics.
 	MaxMetricUse = 64 * mib
 )
@@ -18,7 +21,7 @@ type Plan struct {
 	Shares
 	Budgets
 	// Lowered is by how much each budget is below its setting, so that all fit. Writes and queries may
-	// borrow that much from each other.
+	// borrow that much from each other. It is negative for a page cache that has grown with the limit.
 	Lowered Budgets
 }
 
@@ -41,6 +44,8 @@ type Shares struct {
 	MetricUse int64
 	// List is what a list of series may take to remember those that it has sent.
 	List int64
+	// RowBuffers bounds the memory that queries lend to their rows, and use again.
+	RowBuffers int64
 	// MinQuery is what a single query may take, however little the other users leave.
 	MinQuery int64
 	// LargeSorts is how many selections of many series are sorted at a time.
@@ -59,6 +64,7 @@ func SharesOf(limit int64) Shares {
 		WriteCaches:   limit / 32,
 		MetricUse:     min(limit/64, MaxMetricUse),
 		List:          limit / 32,
+		RowBuffers:    limit / 32,
 		MinQuery:      limit / 16,
 		LargeSorts:    int((uint64(limit) + gib - 1) / gib),
 	}
@@ -92,10 +98,13 @@ type Settings struct {
 	Budgets, Defaults Budgets
 	// OneWrite and OneMemcache are the maximum of a single request, and of a single set.
 	OneWrite, OneMemcache int64
+	// PageCacheChosen means that somebody has set it, if only to its default.
+	PageCacheChosen bool
 }
 
 // NewPlan returns the plan for a limit; 0 means no limit. If the budgets do not fit, it lowers those
 // that have their default, all by the same factor, but none below what one request or set needs.
+// On a large node, it raises the default of the page cache.
 func NewPlan(limit int64, s Settings) Plan {
 	p := Plan{Shares: SharesOf(limit), Budgets: s.Budgets}
 	floor := Budgets{Writes: s.OneWrite, Queries: 16 * mib, RemoteReads: 16 * mib, ResultCache: mib, Memcaches: s.OneMemcache, PageCache: mib}
@@ -109,6 +118,9 @@ func NewPlan(limit int64, s Settings) Plan {
 		}
 	}
 	if limit == 0 || free >= wanted {
+		if p.PageCache == s.Defaults.PageCache && !s.PageCacheChosen {
+			p.growPageCache(min(limit/pageCacheShare, maxGrownPageCache, p.PageCache+int64(max(free-wanted, 0))))
+		}
 		return p
 	}
 	for i, b := range budgets {
@@ -121,8 +133,14 @@ func NewPlan(limit int64, s Settings) Plan {
 	return p
 }
 
+func (p *Plan) growPageCache(bytes int64) {
+	if bytes = bytes / mib * mib; bytes > p.PageCache {
+		p.PageCache, p.Lowered.PageCache = bytes, p.PageCache-bytes
+	}
+}
+
 // unassigned returns what the series, the caches, the budgets and the garbage of a full heap leave of the limit. The
-// budgets do not grow with the limit, so with their defaults it is positive from about 9 GiB on.
+// budgets hardly grow with the limit, so with their defaults it is positive from about 9 GiB on.
 func (p *Plan) unassigned() int64 {
 	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches - p.MetricUse
 	for _, b := range p.Budgets.fields() {
