@@ -2,7 +2,6 @@ package tsdbshard
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -92,17 +91,16 @@ func TestAFloatMarkerMayEndASeriesOfHistograms(t *testing.T) {
 	q, err := tsdb.NewBlockQuerier(v.Tenant(1), 0, 3000)
 	require.NoError(t, err)
 	defer q.Close()
-	first, err := kernel.SourceOf(q.Select(t.Context(), false, nil, named("a")), kernel.Slice{After: -1, UpTo: 2500}, &plan)
+	first, err := kernel.EvaluationOf(q.Select(t.Context(), false, nil, named("a")), &plan)
 	require.NoError(t, err)
 	late := plan
 	late.Oldest = 2501
-	e, err := v.Evaluation(t.Context(), 1, &late)
+	second, err := v.Evaluation(t.Context(), 1, &late)
 	require.NoError(t, err)
-	second, err := e.Source(kernel.Slice{After: 2500, UpTo: 3000})
-	require.NoError(t, err)
-	var all kernel.Joined
-	require.NoError(t, errors.Join(all.Add(first, kernel.Room{}), all.Add(second, kernel.Room{})))
-	result, err := all.Evaluation(&plan, kernel.Room{MaxValues: math.MaxInt}).Run(t.Context(), workers.New(1))
+	pool, times := workers.New(1), []kernel.Slice{{After: -1, UpTo: 2500}, {After: 2500, UpTo: 3000}}
+	result, err := kernel.RunJoined(t.Context(), pool, &plan, kernel.Room{MaxValues: math.MaxInt}, 2, func(_ context.Context, i int, room kernel.Room) (*kernel.Source, error) {
+		return []*kernel.Evaluation{first, second}[i].Source(pool, times[i], room)
+	})
 	require.NoError(t, err)
 	require.Equal(t, want[0].Histograms[0], result.Rows[0].Histograms[0].Sum)
 }

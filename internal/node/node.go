@@ -199,6 +199,9 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 	n.limits = &tenantLimits{client: n.meta.Client, rates: limits.NewRates(n.options.Now)}
 	processors := cmp.Or(n.options.Processors, runtime.GOMAXPROCS(0))
 	pool := workers.New(processors)
+	if plan := memoryPlan(&n.settings); plan.Limit > 0 {
+		pool.LimitBuffers(plan.RowBuffers)
+	}
 	if err := n.openReplicas(ctx, pool); err != nil {
 		return err
 	}

@@ -97,9 +97,16 @@ func (e *evaluation) EvaluateThere(ctx context.Context, reads []fanout.Read, roo
 	return remoteread.Evaluate(ctx, e.tenant, all, room)
 }
 
-// Evaluate evaluates a read on this node.
-func (e *evaluation) Evaluate(ctx context.Context, read fanout.Read, room kernel.Room) (*kernel.Result, error) {
-	return e.local(read.Shard).Evaluate(ctx, e.tenant, e.planOf(read), room)
+// Evaluate evaluates reads on this node.
+func (e *evaluation) Evaluate(ctx context.Context, reads []fanout.Read, room kernel.Room) (*kernel.Result, error) {
+	if len(reads) == 1 {
+		return e.local(reads[0].Shard).Evaluate(ctx, e.tenant, e.planOf(reads[0]), room)
+	}
+	parts := make([]layer.Part, len(reads))
+	for i, read := range reads {
+		parts[i] = layer.Part{Local: e.local(read.Shard), Time: read.Time, Matchers: e.planOf(read).Matchers}
+	}
+	return layer.EvaluateTogether(ctx, e.tenant, reads[0].Plan, parts, room)
 }
 
 // Select selects the series of a read on this node.

@@ -54,6 +54,9 @@ func Evaluate(ctx context.Context, from Storage, pool *workers.Pool, plan *kerne
 
 // results returns the results of all steps.
 func (e *evaluation) results(ctx context.Context, room kernel.Room) ([]*kernel.Result, error) {
+	if segments, ok := e.together(); ok {
+		return e.runTogether(ctx, segments, room)
+	}
 	own, spanning := divideSteps(e.plan, e.segments)
 	if len(spanning) > 0 && mergesStates(e.plan) {
 		lent, settle := room.Lend()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/kernel"
-	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // joining evaluates a plan on this node, over the samples that each series has in several parts of
@@ -32,39 +31,26 @@ func (e *evaluation) evaluateJoined(ctx context.Context, t *task, room kernel.Ro
 			err = errors.Join(err, q.Close())
 		}
 	}()
-	room, settle := room.Lend()
-	sources := workers.NewAhead(ctx, len(parts), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Source, error) {
-		return j.source(ctx, &parts[i], parts[i].narrowed(t.plan))
-	})
-	defer sources.Stop()
-	var all kernel.Joined
-	for range parts {
-		source, err := sources.Next()
-		if err == nil {
-			err = all.Add(source, room)
-		}
+	result, err := kernel.RunJoined(ctx, e.pool, t.plan, room, len(parts), func(ctx context.Context, i int, room kernel.Room) (*kernel.Source, error) {
+		series, err := j.selectSeries(ctx, &parts[i], parts[i].narrowed(t.plan))
 		if err != nil {
 			return nil, err
 		}
-	}
-	result, err := all.Evaluation(t.plan, room).Run(ctx, e.pool)
+		return series.Source(e.pool, parts[i].Slice, room)
+	})
 	if err != nil {
 		return nil, err
 	}
 	result.Warnings = j.warnings
-	return result, settle(result.Bytes())
+	return result, nil
 }
 
-// source selects the series of a part.
-func (j *joining) source(ctx context.Context, part *part, plan *kernel.Plan) (*kernel.Source, error) {
+// selectSeries selects the series of a part.
+func (j *joining) selectSeries(ctx context.Context, part *part, plan *kernel.Plan) (*kernel.Evaluation, error) {
 	if shard := part.shards[0]; part.direct && j.shards[shard].Node == (quorate.NodeID{}) {
 		cached := *plan
 		cached.Long = false // a page is read once for each of its series
-		e, err := j.storage.Select(ctx, Read{Shard: shard, Plan: &cached, Joined: true})
-		if err != nil {
-			return nil, err
-		}
-		return e.Source(part.Slice)
+		return j.storage.Select(ctx, Read{Shard: shard, Plan: &cached, Time: part.Slice, Joined: true})
 	}
 	// A querier of the plan's own range finds the samples of a few steps much faster than the
 	// query's.
@@ -75,10 +61,10 @@ func (j *joining) source(ctx context.Context, part *part, plan *kernel.Plan) (*k
 		return nil, err
 	}
 	set := q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt}, slices.Clone(plan.Matchers)...)
-	source, err := kernel.SourceOf(set, part.Slice, plan)
+	series, err := kernel.EvaluationOf(set, plan)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.queriers = append(j.queriers, q)
 	j.warnings.Merge(set.Warnings())
-	return source, err
+	return series, err
 }

@@ -59,9 +59,8 @@ func divideSteps(plan *kernel.Plan, segments []segment) (own, spanning []kernel.
 	own = make([]kernel.Span, len(segments))
 	passed := 0 // the first step whose window has left the segment before
 	for i, s := range segments {
-		first := sort.Search(plan.Steps(), func(step int) bool { return plan.WindowOf(step).UpTo > s.After })
-		end := sort.Search(plan.Steps(), func(step int) bool { return plan.WindowOf(step).After >= s.UpTo })
-		own[i] = kernel.Span{First: first, End: end}
+		own[i] = stepsIn(plan, s.Slice)
+		first, end := own[i].First, own[i].End
 		if first < passed && plan.Function != kernel.Listed { // for which each segment lists its own series
 			own[i-1].End, own[i].First = max(first, own[i-1].First), passed
 			if n := len(spanning) - 1; n >= 0 && spanning[n].End >= first {
@@ -73,4 +72,12 @@ func divideSteps(plan *kernel.Plan, segments []segment) (own, spanning []kernel.
 		passed = end
 	}
 	return own, spanning
+}
+
+// stepsIn returns the steps whose windows overlap some time.
+func stepsIn(plan *kernel.Plan, time kernel.Slice) kernel.Span {
+	return kernel.Span{
+		First: sort.Search(plan.Steps(), func(step int) bool { return plan.WindowOf(step).UpTo > time.After }),
+		End:   sort.Search(plan.Steps(), func(step int) bool { return plan.WindowOf(step).After >= time.UpTo }),
+	}
 }

@@ -55,6 +55,42 @@ func TestOnlyTheTimeInWhichBucketsOverlapIsReadFromAllOfThem(t *testing.T) {
 	}, got)
 }
 
+func TestAFewLocalDaysAreEvaluatedTogether(t *testing.T) {
+	const minute, hour, day = 60_000, 3_600_000, 86_400_000
+	days := make([]quorate.TimeRange, 9)
+	for i := range days {
+		days[i] = quorate.TimeRange{Start: int64(i) * day, End: int64(i+1) * day}
+	}
+	midnight := kernel.Plan{Start: day - hour, End: day + hour, Step: minute, Window: 5 * minute}
+	for name, tc := range map[string]struct {
+		plan     kernel.Plan
+		change   func(*evaluation)
+		segments int // 0 if they are evaluated apart
+	}{
+		"an hour of one of many days": {plan: kernel.Plan{Start: day + hour, End: day + 2*hour, Step: minute, Window: hour}, segments: 1},
+		"a long window in one day":    {plan: kernel.Plan{Start: day - 1, End: day - 1, Step: 1, Window: 9 * hour}, segments: 1},
+		"midnight":                    {plan: midnight, segments: 2},
+		"a long window over midnight": {plan: kernel.Plan{Start: day + hour, End: day + hour, Step: 1, Window: 9 * hour}},
+		"long steps":                  {plan: kernel.Plan{Start: hour, End: 2 * day, Step: hour, Window: hour}},
+		"a week":                      {plan: kernel.Plan{Start: hour, End: 7 * day, Step: minute, Window: hour}},
+		"another node":                {plan: midnight, change: func(e *evaluation) { e.shards[2].Node.Name = "b" }},
+		"another node on another day": {plan: midnight, change: func(e *evaluation) { e.shards[4].Node.Name = "b" }, segments: 2},
+		"late series":                 {plan: midnight, change: func(e *evaluation) { e.late = map[int]lateSeries{0: {}} }},
+		"buckets overlap":             {plan: midnight, change: func(e *evaluation) { e.shards[0].Time.UpTo += minute }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := &evaluation{plan: &tc.plan, shards: shardsOf(math.MinInt64, days...)}
+			if tc.change != nil {
+				tc.change(e)
+			}
+			e.segments = segmentsOf(e.shards)
+			segments, ok := e.together()
+			require.Len(t, segments, tc.segments)
+			require.Equal(t, tc.segments > 0, ok)
+		})
+	}
+}
+
 func BenchmarkDivideSteps(b *testing.B) {
 	days := make([]quorate.TimeRange, 400)
 	for i := range days {

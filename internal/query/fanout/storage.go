@@ -26,6 +26,8 @@ type Shard struct {
 type Read struct {
 	Shard int
 	Plan  *kernel.Plan
+	// Time is that of the segment.
+	Time kernel.Slice
 	// Joined says that all samples are needed, whatever summaries the base has.
 	Joined bool
 }
@@ -37,8 +39,8 @@ type Storage interface {
 	Shards() []Shard
 	// Prefetch fetches what this node will read from an archive.
 	Prefetch(ctx context.Context, reads []Read)
-	// Evaluate evaluates a read on this node.
-	Evaluate(ctx context.Context, read Read, room kernel.Room) (*kernel.Result, error)
+	// Evaluate evaluates reads of one plan on this node, in one pass. They ascend in time.
+	Evaluate(ctx context.Context, reads []Read, room kernel.Room) (*kernel.Result, error)
 	// EvaluateThere begins to evaluate reads that are all on one other node.
 	EvaluateThere(ctx context.Context, reads []Read, room kernel.Room) *workers.Ahead[*kernel.Result]
 	// Select selects the series of a read on this node.

@@ -64,7 +64,7 @@ func (t *task) isDirect() bool { return len(t.parts) == 1 && t.parts[0].direct }
 func (t *task) appendReads(reads []Read) []Read {
 	for i := range t.parts {
 		for _, shard := range t.parts[i].shards {
-			reads = append(reads, Read{Shard: shard, Plan: t.parts[i].narrowed(t.plan), Joined: !t.isDirect()})
+			reads = append(reads, Read{Shard: shard, Plan: t.parts[i].narrowed(t.plan), Time: t.parts[i].Slice, Joined: !t.isDirect()})
 		}
 	}
 	return reads
@@ -129,7 +129,7 @@ func (e *evaluation) begin(ctx context.Context, tasks []task, room kernel.Room) 
 	e.storage.Prefetch(ctx, reads[self])
 	results[self] = workers.NewAhead(ctx, len(here), kernel.Ahead, func(ctx context.Context, i int) (*kernel.Result, error) {
 		if here[i].isDirect() {
-			return e.storage.Evaluate(ctx, here[i].appendReads(nil)[0], room)
+			return e.storage.Evaluate(ctx, here[i].appendReads(nil), room)
 		}
 		return e.evaluateJoined(ctx, here[i], room)
 	})

@@ -1,9 +1,5 @@
 package kernel
 
-import (
-	"math"
-)
-
 // Aggregator aggregates rows above the leaves, with the leaves' own loops. It keeps its scratch space
 // from one group to the next.
 type Aggregator struct {
@@ -25,23 +21,7 @@ func (a *Aggregator) Add(first int, values []float64) { a.partial.add(a.kind, fi
 
 // End writes the result. If the sum of an average is not finite, it asks for the step's values again.
 func (a *Aggregator) End(valuesAt func(step int) []float64) {
-	p := &a.partial
-	for i, n := range p.Counts {
-		switch v := &p.Values[i]; {
-		case n == 0:
-			*v = Missing()
-		case a.kind == Sum:
-			*v += p.Carries[i]
-		case a.kind == Average && !(math.Abs(*v) <= math.MaxFloat64):
-			*v = average(valuesAt(i))
-		case a.kind == Average:
-			*v = *v/float64(n) + p.Carries[i]/float64(n)
-		case a.kind == Count:
-			*v = float64(n)
-		case a.kind == Group:
-			*v = 1
-		}
-	}
+	a.partial.finish(a.kind, a.partial.Values, func(step int) float64 { return average(valuesAt(step)) })
 }
 
 // Quantiles finds the quantiles of many lists. It keeps its scratch space.

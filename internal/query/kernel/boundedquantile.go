@@ -103,14 +103,15 @@ func (b *boundedQuantile) boundAt(rank int, none float64, bound func(*BoundedChu
 }
 
 // scanQuantile calls visit with the quantile of each series, for a plan with one step.
-func (s *joinedScanner) scanQuantile(plan *Plan, series []uint32, visit func(series uint32, value float64, samples int), histograms func(uint32, *Columns)) error {
-	mint, maxt := plan.Range()
-	c, b := &s.columns, &s.quantile
+func (s *joinedScanner) scanQuantile(series []uint32, visit func(series uint32, value float64, samples int), histograms func(uint32, *Columns)) error {
+	space := spareJoinedSpace.Get().(*joinedSpace)
+	defer s.release(space)
+	c, b := &space.columns[0], &s.quantile
 	for _, n := range series {
-		s.begin()
-		b.chunks = b.chunks[:0]
-		for _, part := range s.series[n].parts {
-			if err := cmp.Or(s.appendBounded(part, Slice{mint - 1, maxt}), s.reserve()); err != nil {
+		s.begin(c)
+		b.chunks, s.values = b.chunks[:0], 0
+		for _, part := range s.partsOf(n) {
+			if err := s.appendBounded(space, part); err != nil {
 				return err
 			}
 		}
@@ -118,12 +119,12 @@ func (s *joinedScanner) scanQuantile(plan *Plan, series []uint32, visit func(ser
 			return errHistograms
 		}
 		if c.Histograms != nil { // they have no quantile, but count as samples
-			c.Times = append(c.Times[:0], s.table.Times...)
-			histograms(n, c)
+			c.Times = append(c.Times[:0], c.table.Times...)
+			histograms(n, &c.Columns)
 			continue
 		}
-		b.values = append(b.values[:0], c.Values[c.UpTo(mint-1):c.UpTo(maxt)]...)
-		value, samples, err := b.of(plan.Parameter)
+		b.values = append(b.values[:0], c.Values...)
+		value, samples, err := b.of(s.plan.Parameter)
 		if err != nil {
 			return err
 		}
@@ -134,21 +135,22 @@ func (s *joinedScanner) scanQuantile(plan *Plan, series []uint32, visit func(ser
 	return nil
 }
 
-// appendBounded is append, but leaves the chunks as they are if all lie in a window.
-func (s *joinedScanner) appendBounded(part joinedPart, window Slice) error {
-	scanner, err := s.scannerOf(part)
+// appendBounded appends a part to the first columns of a space, but leaves its chunks as they are if all lie in the window.
+func (s *joinedScanner) appendBounded(space *joinedSpace, part member) error {
+	r, err := s.readerOf(part)
 	if err != nil {
 		return err
 	}
-	if bounder, ok := scanner.(Bounder); ok {
-		own, b := s.sources[part.source].time, &s.quantile
-		known := len(b.chunks)
-		if b.chunks, ok, err = bounder.AppendBounded(b.chunks, part.series, Slice{max(own.After, window.After), min(own.UpTo, window.UpTo)}); ok || err != nil {
+	if bounder, ok := r.Scanner.(Bounder); ok {
+		own, b, c := s.sources[part.storage].time, &s.quantile, &space.columns[0]
+		known, values := len(b.chunks), c.values
+		if b.chunks, ok, err = bounder.AppendBounded(b.chunks, part.series, Slice{max(own.After, s.mint-1), min(own.UpTo, s.maxt)}); ok || err != nil {
 			for i := known; i < len(b.chunks); i++ {
-				s.values += b.chunks[i].Rows
+				values += b.chunks[i].Rows
 			}
-			return err
+			return cmp.Or(err, s.count(c, values))
 		}
 	}
-	return s.append(part)
+	space.refs = append(space.refs[:0], part.series)
+	return s.readSource(space, append(space.parts[:0], batchedAt(part, 0)))
 }

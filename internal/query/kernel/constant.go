@@ -44,16 +44,16 @@ func (e *Evaluator) constantRow(v float64, values []float64) (first int, row []f
 			samples.Add(Samples{-1, -1, -1})
 		}
 		if len(value) > 0 && s.from < s.to {
-			setAll(e.row[end:s.from], Missing())
-			setAll(e.row[s.from:s.to], v)
+			Fill(e.row[end:s.from], Missing())
+			Fill(e.row[s.from:s.to], v)
 			end = s.to
 		}
 	}
 	return ws.first + int(begin), e.row[begin:end], samples
 }
 
-// setAll sets all elements to one value.
-func setAll[T any](s []T, v T) {
+// Fill sets all elements to one value.
+func Fill[T any](s []T, v T) {
 	n := min(len(s), 8)
 	for i := range s[:n] {
 		s[i] = v

@@ -1,10 +1,9 @@
 package kernel
 
 import (
+	"bytes"
 	"context"
 	"math"
-	"slices"
-	"sort"
 
 	"github.com/quorate/quorate/internal/histograms"
 )
@@ -18,6 +17,8 @@ type Columns struct {
 	// Histograms replaces Values if the samples are native histograms; otherwise it is
 	// nil. It has the same times.
 	Histograms *histograms.Table
+	// Steady replaces all others if it has samples; see SteadyScanner.
+	Steady Steady
 	// Unmarked reports that Values are known to have no stale marker.
 	Unmarked bool
 	// Run changes whenever Times change. The series of one scrape usually share their
@@ -25,11 +26,36 @@ type Columns struct {
 	Run int
 }
 
+// bounds returns the times of the first and the last sample, if there are any.
+func (c *Columns) bounds() (first, last int64, ok bool) {
+	switch {
+	case c.Steady.begun:
+		return c.Steady.first, c.Steady.last, true
+	case len(c.Times) == 0:
+		return 0, 0, false
+	}
+	return c.Times[0], c.Times[len(c.Times)-1], true
+}
+
 // UpTo returns the number of samples up to a time.
 func (c *Columns) UpTo(t int64) int { return upTo(c.Times, t) }
 
 func upTo(times []int64, t int64) int {
-	return sort.Search(len(times), func(i int) bool { return times[i] > t })
+	if len(times) == 0 || times[0] > t {
+		return 0
+	}
+	at, n := 0, len(times)
+	if times[n-1] <= t {
+		return n
+	}
+	for ; n > 1; n -= n / 2 { // without a branch that the processor would have to predict
+		var half int
+		if times[at+n/2] <= t {
+			half = n / 2
+		}
+		at += half
+	}
+	return at + 1
 }
 
 // appendFloats appends floats. The column of starts may be longer than the others.
@@ -43,10 +69,7 @@ func (c *Columns) appendFloats(times []int64, values []float64, starts Starts) {
 // appendUnmarked appends floats, except for stale markers.
 func (c *Columns) appendUnmarked(times []int64, values []float64, starts Starts) {
 	for len(values) > 0 {
-		n := slices.IndexFunc(values, IsMissing)
-		if n < 0 {
-			n = len(values)
-		}
+		n := Present(values)
 		c.appendFloats(times[:n], values[:n], starts)
 		n = min(n+1, len(values))
 		times, values, starts = times[n:], values[n:], starts.from(n)
@@ -75,9 +98,15 @@ type Evaluator struct {
 	vectors bool // see hasVectors
 	watch   watch
 
-	windows windows
-	// The windows are those of the first rows of the columns of a run. rows is -1 if they are not.
+	mint, maxt int64 // of the samples in all windows
+	// wanted are these samples among the rows of the columns of a run.
 	run, rows int
+	wanted    Span
+
+	windows windows
+	// The windows are those of so many of the run's wanted samples, or of other times if it is -1.
+	windowRows int
+	times      []int64 // a copy of those times, unless they are many
 
 	unmarked Columns // the samples of a series without its stale markers, which functions ignore
 	resets   []int32 // positions of samples that are smaller than the previous one, or have restarted
@@ -93,14 +122,23 @@ type Evaluator struct {
 	row        []float64
 }
 
+// noRun is not the Run of any columns.
+const noRun = -1
+
 // NewEvaluator returns an evaluator of a plan. Its rows are undefined once the context has ended.
 func NewEvaluator(ctx context.Context, plan *Plan) *Evaluator {
-	return &Evaluator{plan: plan, vectors: hasVectors(), rows: -1, filled: make([]bool, plan.Steps()), watch: watch{cause: ctx.Err}}
+	return &Evaluator{
+		plan: plan, vectors: hasVectors(), filled: make([]bool, plan.Steps()), watch: watch{cause: ctx.Err},
+		mint: max(plan.WindowOf(0).After+1, plan.Oldest), maxt: plan.End - plan.Offset, run: noRun,
+	}
 }
 
 // Row returns the values of a series from the first step that has one to the last, and the
 // number of samples read. The row is valid until the next call.
 func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) {
+	if c.Steady.begun {
+		return e.steadyRow(&c.Steady)
+	}
 	f, ws := e.plan.Function, &e.windows
 	times, values := e.prepare(c)
 	if len(e.starts) > 0 {
@@ -118,7 +156,7 @@ func (e *Evaluator) Row(c *Columns) (first int, row []float64, samples Samples) 
 	begin := ws.stretches[0].from
 	end := begin
 	for _, s := range ws.stretches {
-		setAll(e.row[end:s.from], Missing())
+		Fill(e.row[end:s.from], Missing())
 		row, end = e.row[s.from:s.to], s.to
 		if !f.selects() {
 			e.write(s, times, values)
@@ -151,11 +189,12 @@ func (e *Evaluator) write(s stretch, times []int64, values []float64) {
 
 // prepare returns the samples that the function sees, and sets their windows and resets.
 func (e *Evaluator) prepare(c *Columns) (times []int64, values []float64) {
-	times, values, e.starts = c.Times, c.Values, c.Starts
-	if len(times) > 0 && times[0] < e.plan.Oldest {
-		hidden := upTo(times, e.plan.Oldest-1)
-		times, values, e.starts = times[hidden:], values[hidden:], e.starts.from(hidden)
+	if c.Run != e.run || len(c.Times) != e.rows {
+		e.run, e.rows, e.windowRows = c.Run, len(c.Times), -1
+		e.wanted.First = c.UpTo(e.mint - 1)
+		e.wanted.End = max(c.UpTo(e.maxt), e.wanted.First)
 	}
+	times, values, e.starts = c.Times[e.wanted.First:e.wanted.End], c.Values[e.wanted.First:e.wanted.End], c.Starts.from(e.wanted.First)
 	rows := len(times)
 	if !e.plan.Function.selects() {
 		if rows > 0 && IsMissing(values[rows-1]) { // the usual place of a marker needs no copy
@@ -170,14 +209,30 @@ func (e *Evaluator) prepare(c *Columns) (times []int64, values []float64) {
 			e.look(values, true)
 		}
 	}
-	if ws := &e.windows; rows < 0 || rows != e.rows || c.Run != e.run {
-		e.run, e.rows = c.Run, rows
-		ws.set(e.plan, times, e.vectors)
-		for _, s := range ws.stretches {
-			setAll(e.filled[ws.first:][s.from:s.to], true)
-		}
+	if rows < 0 || rows != e.windowRows {
+		e.setWindows(times)
 	}
+	e.windowRows = rows
 	return times, values
+}
+
+// maxComparedTimes bounds the copy of the times that the windows are for.
+const maxComparedTimes = 16 << 10
+
+// setWindows keeps the windows if their times are equal. Those of a target's series often are, although
+// their chunks began at different times.
+func (e *Evaluator) setWindows(times []int64) {
+	if len(times) > 0 && bytes.Equal(memoryOf(times), memoryOf(e.times)) {
+		return
+	}
+	if e.times = e.times[:0]; len(times) <= maxComparedTimes {
+		e.times = append(e.times, times...)
+	}
+	ws := &e.windows
+	ws.set(e.plan, times, e.vectors)
+	for _, s := range ws.stretches {
+		Fill(e.filled[ws.first:][s.from:s.to], true)
+	}
 }
 
 // rowOf is Row for the states of a series. ends are those of the plan's windows.
@@ -230,7 +285,7 @@ func (e *Evaluator) finishWith(operations []Operation, first int, row []float64)
 func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 	e.resets, e.passed = e.resets[:0], 0
 	if !e.plan.Function.listsResets() || len(values) < 2 || len(e.starts) > 1 {
-		return !unmarked && slices.ContainsFunc(values, IsMissing)
+		return !unmarked && Present(values) < len(values)
 	}
 	for i := 1; i < len(values); i++ {
 		if e.vectors {

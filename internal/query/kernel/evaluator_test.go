@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/histograms"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // wholeRow writes the value of a series at each step.
@@ -147,6 +148,59 @@ func TestVectorsChangeNoBitOfAnAggregation(t *testing.T) {
 		require.Equal(t, want.Counts, got.Counts, "round %d", round)
 		require.Equal(t, bitsOf(want.Values), bitsOf(got.Values), "round %d", round)
 		require.Equal(t, bitsOf(want.Carries), bitsOf(got.Carries), "round %d", round)
+	}
+}
+
+func TestVectorsChangeNoBitOfMergedSumsOrOfArithmetic(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	random := func(rare int) []float64 {
+		row := make([]float64, 23)
+		for i := range row {
+			if row[i] = rng.NormFloat64(); rng.IntN(rare) == 0 {
+				row[i] = oddValue(rng)
+			}
+		}
+		return row
+	}
+	for round := range 800 {
+		o, rare := Operation{Operator: Operator(round) % (Divide + 1), ConstantFirst: rng.IntN(2) == 0}, 1<<rng.IntN(7)
+		left, right, got := random(rare), random(rare), make([]float64, 23)
+		o.Combine(got, left, right)
+		a, b := partialOf(Sum, 23), partialOf(Sum, 23)
+		for range 1 + rng.IntN(2) {
+			a.add(Sum, 0, random(rare))
+			b.add(Sum, 0, random(rare))
+		}
+		merged := a.clone()
+		merged.mergeSums(&b)
+		for i := range got { // a single step takes no vector
+			var want [1]float64
+			o.Combine(want[:], left[i:], right[i:])
+			require.Equal(t, bitsOf(want[:]), bitsOf(got[i:i+1]), "round %d", round)
+			new(a.part(i, i+1)).mergeSums(new(b.part(i, i+1)))
+		}
+		require.Equal(t, a.Counts, merged.Counts, "round %d", round)
+		require.Equal(t, bitsOf(slices.Concat(a.Values, a.Carries)), bitsOf(slices.Concat(merged.Values, merged.Carries)), "round %d", round)
+	}
+}
+
+// Vectors divide by multiplying; see DIVIDE in vector_amd64.s.
+func TestFactorsHaveTheSameBitsForWindowsOfAnyLength(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testsize.Seed(t, 1), 1))
+	for range testsize.Of(1000, 300_000) {
+		window := 1000 * (1 + rng.Int64N(1<<rng.IntN(31)))
+		p := &Plan{Function: Rate + Function(rng.IntN(2)), Window: window, Start: window, Step: 1 + window/7}
+		p.End = p.Start + 63*p.Step
+		c := new(Columns)
+		for at := int64(0); at < p.End; at += 1 + rng.Int64N(window/3) {
+			c.Times, c.Values = append(c.Times, at), append(c.Values, float64(at+window))
+		}
+		fast, portable := NewEvaluator(t.Context(), p), NewEvaluator(t.Context(), p)
+		portable.vectors = false
+		_, got, _ := fast.Row(c)
+		if _, want, _ := portable.Row(c); !slices.Equal(bitsOf(want), bitsOf(got)) {
+			t.Fatalf("%+v gives %v, want %v", p, got, want)
+		}
 	}
 }
 

@@ -73,7 +73,8 @@ const (
 	sumOfValues
 )
 
-var functions = [...]properties{
+// functions has a row for any byte, so that no message can make a lookup panic.
+var functions = [256]properties{
 	Newest:            {minSamples: 1, state: endValues, ofConstant: sameValue, keepsHistograms: true, selects: true, picks: true},
 	Timestamp:         {minSamples: 1, state: endValues, selects: true},
 	StartTimestamp:    {minSamples: 1, state: endValues, selects: true, usesStarts: true},
@@ -102,9 +103,9 @@ var functions = [...]properties{
 
 // RangeFunction returns the function of a range that has a name in PromQL, if kernels evaluate it.
 func RangeFunction(name string) (_ Function, ok bool) {
-	for f := range functions {
+	for f := range StartTimestamp + 1 {
 		if functions[f].name == name {
-			return Function(f), name != ""
+			return f, name != ""
 		}
 	}
 	return 0, false

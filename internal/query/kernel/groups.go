@@ -8,11 +8,9 @@ type groups struct {
 	memory rowMemory
 	steps  Span // of the plan
 
-	rows   []Row
-	series []uint32 // one of each row
-	keys   []string // of each row of an aggregation; see Scanner.AppendKey
-	byKey  map[string]int
-	last   int // the row of the previous series
+	rows    []Row
+	members []member  // one of each row
+	keys    Numbering // of the rows of an aggregation
 	// values is at least what the rows count against Room.MaxValues.
 	values int
 	grids  grids
@@ -27,8 +25,8 @@ func newGroups(plan *Plan, room Room) *groups {
 
 // expect makes room for a number of groups, before the first one.
 func (g *groups) expect(n int) {
-	if g.rows, g.series = make([]Row, 0, n), make([]uint32, 0, n); g.memory.aggregation != None {
-		g.keys, g.byKey = make([]string, 0, n), make(map[string]int, n)
+	if g.rows, g.members = make([]Row, 0, n), make([]member, 0, n); g.memory.aggregation != None {
+		g.keys = NewNumbering(n)
 	}
 }
 
@@ -49,51 +47,34 @@ func (g *groups) free() {
 	spareBlocks.Put(g)
 }
 
-// read adds a block of series.
-func (g *groups) read(r *reader, plan *Plan, block []uint32) (err error) {
-	var key []byte
-	g.samples, err = r.read(block, func(series uint32, first int, values []float64) (err error) {
-		if plan.Aggregation != None {
-			if key, err = r.AppendKey(key[:0], series); err != nil {
+// read adds some series of a storage.
+func (g *groups) read(r *reader, storage int, series []uint32) error {
+	samples, err := r.read(storage, series, func(series uint32, first int, values []float64) (err error) {
+		var key Hash
+		if g.memory.aggregation != None {
+			if key, err = r.storage.group(series); err != nil {
 				return err
 			}
 		}
+		at, _ := g.rowOf(key, member{uint32(storage), series})
 		if r.histograms != nil {
-			g.of(key, series)
-			return g.addHistograms(g.last, Span{first, first + len(values)}, r.histograms)
+			return g.addHistograms(at, Span{first, first + len(values)}, r.histograms)
 		}
-		return g.add(g.of(key, series), first, values)
+		return g.add(&g.rows[at], first, values)
 	})
-	if g.states = r.takeStates(); err != nil || plan.Aggregation != None {
-		return err
-	}
-	g.prune(plan)
-	return g.finish(r, 0, len(g.rows)) // while their labels are in the processor's cache
+	g.samples.Add(samples)
+	return err
 }
 
-// of returns the group with a key; series is a member of it.
-func (g *groups) of(key []byte, series uint32) *Row {
-	if len(g.keys) > 0 && string(key) == g.keys[g.last] {
-		return &g.rows[g.last]
+// rowOf returns the position of the group with a key. If that is not known, it adds a row without steps.
+func (g *groups) rowOf(key Hash, of member) (at int, known bool) {
+	if at = len(g.rows); g.memory.aggregation != None {
+		at, known = g.keys.Add(key)
 	}
-	if at, ok := g.byKey[string(key)]; ok {
-		g.last = at
-		return &g.rows[at]
+	if !known {
+		g.rows, g.members = append(grown(g.rows, 1), Row{}), append(grown(g.members, 1), of)
 	}
-	return g.append(string(key), series)
-}
-
-// append adds a group without steps.
-func (g *groups) append(key string, series uint32) *Row {
-	g.last = len(g.rows)
-	g.rows, g.series = append(grown(g.rows, 1), Row{}), append(g.series, series)
-	if g.memory.aggregation != None {
-		if g.byKey == nil {
-			g.byKey = make(map[string]int)
-		}
-		g.keys, g.byKey[key] = append(g.keys, key), g.last
-	}
-	return &g.rows[g.last]
+	return at, known
 }
 
 // add adds the values of a series to its group, and may change them.
@@ -118,13 +99,13 @@ func (g *groups) prune(plan *Plan) {
 	kept := 0
 	for i, chosen := range plan.top(g.rows) {
 		if chosen {
-			g.rows[kept], g.series[kept] = g.rows[i], g.series[i]
+			g.rows[kept], g.members[kept] = g.rows[i], g.members[i]
 			kept++
 		} else {
 			g.memory.release(&g.rows[i])
 		}
 	}
-	g.rows, g.series = g.rows[:kept], g.series[:kept]
+	g.rows, g.members = g.rows[:kept], g.members[:kept]
 }
 
 // merge moves the groups of a block here. A new group is not copied. The block keeps the memory of
@@ -133,26 +114,26 @@ func (g *groups) merge(block *groups) (err error) {
 	g.samples.Add(block.samples)
 	g.states = append(g.states, block.states...)
 	for i := 0; i < len(block.rows) && err == nil; i++ {
-		from, key := &block.rows[i], ""
-		if len(block.keys) > 0 {
-			key = block.keys[i]
+		from, key := &block.rows[i], Hash{}
+		if g.memory.aggregation != None {
+			key = block.keys.hashes[i]
 		}
-		at, known := g.byKey[key]
+		at, known := g.rowOf(key, block.members[i])
 		if known {
 			err = g.mergeRow(&g.rows[at], from)
 			block.memory.release(from)
 		} else {
-			*g.append(key, block.series[i]) = *from
+			g.rows[at] = *from
 			g.values += from.mostValues()
-			at, err = g.last, g.memory.reserve(2*rowBytes+len(key))
+			err = g.memory.reserve(2 * rowBytes)
 		}
 		if err == nil && block.grids.byRow != nil {
 			err = g.mergeGrid(at, block, i)
 		}
 	}
 	block.grids = grids{}
-	block.rows, block.series, block.keys = block.rows[:0], block.series[:0], block.keys[:0]
-	clear(block.byKey)
+	block.rows, block.members = block.rows[:0], block.members[:0]
+	block.keys.reset()
 	return err
 }
 
@@ -167,7 +148,7 @@ func (g *groups) mergeRow(to, from *Row) error {
 }
 
 // finish gives some rows their labels, and frees what they hold beyond their lives.
-func (g *groups) finish(namer Namer, from, to int) (err error) {
+func (g *groups) finish(storages *storageReaders, from, to int) (err error) {
 	bytes := 0
 	for i := from; i < to; i++ {
 		r := &g.rows[i]
@@ -178,7 +159,7 @@ func (g *groups) finish(namer Namer, from, to int) (err error) {
 		if !r.shared && held > r.Steps()+r.Steps()/2+sharedSteps {
 			r.Partial = r.clone()
 		}
-		if r.Labels, err = namer.Labels(g.series[i]); err != nil {
+		if r.Labels, err = storages.labelsOf(g.members[i]); err != nil {
 			return err
 		}
 		bytes += int(r.Labels.ByteSize())

@@ -54,14 +54,13 @@ func histogramDays(rng *rand.Rand, kind testhistograms.Kind, deltas bool, days i
 
 // joinDays evaluates a plan over a series that has each day in another storage.
 func joinDays(t *testing.T, table *histograms.Table, plan *Plan, take func(int) error) *Result {
-	var all Joined
-	p, room := pods{{Columns{Times: table.Times, Histograms: table}, labels.FromStrings("pod", "a")}}, Room{MaxValues: math.MaxInt, Take: take}
-	e := Evaluation{Series: []uint32{0}, Scanner: func() (Scanner, error) { return p, nil }}
+	p := pods{{Columns{Times: table.Times, Histograms: table}, labels.FromStrings("pod", "a")}}
+	e := &Evaluation{Series: []uint32{0}, Scanner: func() (Scanner, error) { return p, nil }, Variants: func() (Namer, error) { return p, nil }}
+	var days []Slice
 	for after := int64(0); after < slices.Max(table.Times); after += histogramDay {
-		source, err := e.Source(Slice{after, after + histogramDay})
-		require.NoError(t, errors.Join(err, all.Add(source, room)))
+		days = append(days, Slice{after, after + histogramDay})
 	}
-	result, err := all.Evaluation(plan, room).Run(t.Context(), workers.New(1))
+	result, err := joinedIn(t, e, plan, Room{MaxValues: math.MaxInt, Take: take}, days...)
 	require.NoError(t, err)
 	return result
 }

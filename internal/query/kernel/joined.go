@@ -1,213 +1,181 @@
 package kernel
 
 import (
-	"cmp"
+	"context"
+	"encoding/binary"
 	"slices"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/query/workers"
 )
-
-// Joined presents several storages as one, in which a series has its samples from all of them.
-// It is for windows that span storages and have no states, and for storages that cannot evaluate
-// a plan themselves. It holds the labels of all series, but the samples of only one for each worker.
-type Joined struct {
-	sources  []*Source
-	series   []joinedSeries
-	byLabels map[string]int
-	parts    int
-	builder  labels.ScratchBuilder
-}
-
-type joinedSeries struct {
-	labels labels.Labels
-	parts  []joinedPart // in order of time
-}
-
-type joinedPart struct{ source, series uint32 }
 
 // Source is the series of a storage in some time.
 type Source struct {
-	time    Slice
-	series  []uint32
-	scanner func() (Scanner, error)
-	labels  []byte
-	ends    []int // of each series' labels
+	*Evaluation
+	time Slice
+	// identities are the hashes of all labels of each series, until they are joined.
+	identities []Hash
 }
 
-// Source reads the labels of the evaluation's series. Only their samples in a slice will count.
-func (e *Evaluation) Source(time Slice) (*Source, error) {
-	s := &Source{time: time, series: e.Series, scanner: e.Scanner, ends: make([]int, len(e.Series))}
-	scanner, err := e.Scanner()
-	for i := 0; i < len(e.Series) && err == nil; i++ {
-		s.labels, err = scanner.AppendLabels(s.labels, e.Series[i])
-		s.ends[i] = len(s.labels)
-	}
-	return s, err
-}
+// The memory of a series in a source, and of a joined one, with room to grow.
+const partBytes, joinedBytes = 32, 64
 
-// The memory of a joined series without its labels, and of a part, with room to grow.
-const joinedBytes, partBytes = 128, 12
-
-// Add adds a source. Sources must come in order of time. Those of the same time must have
-// different series.
-func (j *Joined) Add(s *Source, room Room) error {
-	if j.byLabels == nil {
-		j.byLabels = make(map[string]int)
+// Source identifies the evaluation's series. Only their samples in a slice will count. It reads the
+// labels of a series once: the storage's memo keeps their hash.
+func (e *Evaluation) Source(w *workers.Pool, time Slice, room Room) (*Source, error) {
+	if err := room.Reserve(partBytes * len(e.Series)); err != nil {
+		return nil, err
 	}
-	bytes, from := len(s.series)*partBytes, 0
-	for i, to := range s.ends {
-		at, ok := j.byLabels[string(s.labels[from:to])]
-		if !ok {
-			identity := string(s.labels[from:to])
-			ls := labelsOf(&j.builder, s.labels[from:to])
-			at, bytes = len(j.series), bytes+joinedBytes+2*len(identity)
-			j.series, j.byLabels[identity] = append(j.series, joinedSeries{labels: ls}), at
+	var cache *seriesCache[Hash]
+	if e.usesMemo() {
+		mayFill, endFill := w.CacheFill()
+		defer endFill()
+		cache = newSeriesCache[Hash](e, "links", e.memoPattern(nil, true), mayFill)
+		defer cache.save()
+	}
+	s := &Source{Evaluation: e, time: time, identities: make([]Hash, len(e.Series))}
+	var scanner Scanner
+	var identity []byte
+	var err error
+	cached := cache.cursor()
+	for i, series := range e.Series {
+		if known := cached.get(series); known != nil {
+			s.identities[i] = *known
+			continue
 		}
-		j.series[at].parts = append(j.series[at].parts, joinedPart{uint32(len(j.sources)), s.series[i]})
-		from = to
+		if scanner == nil {
+			if scanner, err = e.Scanner(); err != nil {
+				return nil, err
+			}
+		}
+		if identity, err = scanner.AppendLabels(identity[:0], series); err != nil {
+			return nil, err
+		}
+		if s.identities[i] = hashOfBytes(identity); cached.accepts() {
+			cached.add(series, s.identities[i], 0)
+		}
 	}
-	j.parts += len(s.series)
-	j.sources = append(j.sources, &Source{time: s.time, scanner: s.scanner})
-	return room.Reserve(bytes)
+	return s, nil
 }
 
-// Evaluation returns the evaluation of a plan over all series.
-func (j *Joined) Evaluation(plan *Plan, room Room) *Evaluation {
-	e := &Evaluation{Plan: plan, Room: room, Series: make([]uint32, len(j.series)), days: j.parts / max(len(j.series), 1)}
+// joined presents several storages as one, in which a series has its samples from all of them.
+type joined struct {
+	sources []*Source
+	// parts has those of each series in order of time, and ends their ends. The storage of a part is its source.
+	parts []member
+	ends  []uint32
+}
+
+func (j *joined) partsOf(series uint32) []member { return j.parts[j.ends[series]:j.ends[series+1]] }
+
+// RunJoined is Run over the series of n sources, each series with its samples from all of them. It holds
+// the samples of only a few series for each worker. Sources must come in order of time, and be of the
+// same plan but for its matchers. Those of the same time must have different series.
+func RunJoined(ctx context.Context, w *workers.Pool, plan *Plan, room Room, n int, source func(ctx context.Context, i int, room Room) (*Source, error)) (*Result, error) {
+	room, settle := room.Lend()
+	sources, err := workers.Collect(ctx, n, func(ctx context.Context, i int) (*Source, error) { return source(ctx, i, room) })
+	if err != nil {
+		return nil, err
+	}
+	j := &joined{sources: sources}
+	if err := j.link(room); err != nil {
+		return nil, err
+	}
+	result, err := Run(ctx, w, plan, room, j.evaluation(plan, room))
+	if err != nil {
+		return nil, err
+	}
+	return result, settle(result.Bytes())
+}
+
+func (j *joined) evaluation(plan *Plan, room Room) *Evaluation {
+	n := len(j.ends) - 1
+	e := &Evaluation{Plan: plan, Series: make([]uint32, n), sources: j.sources, days: len(j.parts) / max(n, 1)}
 	for i := range e.Series {
 		e.Series[i] = uint32(i)
 	}
-	e.Scanner = func() (Scanner, error) {
-		return &joinedScanner{joinedNamer: joinedNamer{j, newGrouper(plan.Labels())}, room: room, table: thinnedTable{plan: plan}, keepsMarkers: plan.Function.selects()}, nil
-	}
-	e.Variants = func() (Namer, error) { return &joinedNamer{j, newGrouper(VariantLabels(), false)}, nil }
+	e.Scanner = func() (Scanner, error) { return newJoinedScanner(j, plan, room), nil }
+	e.Variants = func() (Namer, error) { return &joinedVariants{joined: j, namers: make([]Namer, len(j.sources))}, nil }
 	return e
 }
 
-type joinedNamer struct {
-	*Joined
-	grouper
-}
-
-// AppendKey appends bytes that identify a series' group.
-func (n *joinedNamer) AppendKey(key []byte, series uint32) ([]byte, error) {
-	return append(key, n.keyOf(n.series[series].labels)...), nil
-}
-
-// Labels returns the labels of a series' group.
-func (n *joinedNamer) Labels(series uint32) (labels.Labels, error) {
-	return n.labelsOf(n.series[series].labels), nil
-}
-
-// joinedScanner reads the series of a Joined for one worker.
-type joinedScanner struct {
-	joinedNamer
-	scanners     []Scanner // by source; nil until it is needed
-	columns      Columns
-	table        thinnedTable // of the columns
-	keepsMarkers bool
-	quantile     boundedQuantile
-	room         Room
-	values, held int // the memory of the columns, and what is reserved, in values as Prometheus counts them
-}
-
-// AppendLabels appends all labels of a series.
-func (s *joinedScanner) AppendLabels(dst []byte, series uint32) ([]byte, error) {
-	return appendLabels(dst, s.series[series].labels), nil
-}
-
-// Scan calls visit with the samples of series.
-func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) error {
-	c := &s.columns
-	for _, n := range series {
-		s.begin()
-		for _, part := range s.series[n].parts {
-			if err := cmp.Or(s.append(part), s.reserve()); err != nil {
-				return err
-			}
+// link numbers the series in the order of their appearance, and sorts the parts by counting.
+func (j *joined) link(room Room) error {
+	parts, widest, width := 0, 0, 0
+	for i, s := range j.sources {
+		if i > 0 && s.time != j.sources[i-1].time {
+			width = 0
 		}
-		if c.Histograms != nil {
-			if err := c.useHistograms(c.Histograms); err != nil {
-				return err
-			}
+		parts, width = parts+len(s.Series), width+len(s.Series)
+		widest = max(widest, width)
+	}
+	series, numbers := NewNumbering(min(parts, widest+widest/2)), make([]uint32, 0, parts)
+	for _, s := range j.sources {
+		before := series.Len()
+		for _, h := range s.identities {
+			n, _ := series.Add(h)
+			numbers = append(numbers, uint32(n))
 		}
-		if len(c.Times) > 0 {
-			visit(n, c)
+		s.identities = nil
+		if err := room.Reserve(joinedBytes * (series.Len() - before)); err != nil {
+			return err
 		}
+	}
+	starts := make([]uint32, series.Len()+2) // from position 1 on; as parts are placed, they become the ends
+	for _, n := range numbers {
+		starts[n+2]++
+	}
+	for i := 1; i < len(starts); i++ {
+		starts[i] += starts[i-1]
+	}
+	j.parts, j.ends = make([]member, parts), starts[:series.Len()+1]
+	for source, s := range j.sources {
+		for i, ref := range s.Series {
+			next := &starts[numbers[i]+1]
+			j.parts[*next] = member{uint32(source), ref}
+			*next++
+		}
+		numbers = numbers[len(s.Series):]
 	}
 	return nil
 }
 
-// begin empties the columns for another series.
-func (s *joinedScanner) begin() {
-	c := &s.columns
-	c.Times, c.Values, c.Starts, c.Histograms = c.Times[:0], c.Values[:0], c.Starts[:0], nil
-	s.table.Reset()
-	c.Run, c.Unmarked, s.values = c.Run+1, !s.keepsMarkers, 0
+// joinedVariants is the Namer of VariantLabels. It asks the source of a series' first part.
+type joinedVariants struct {
+	*joined
+	namers []Namer // by source; nil until it is needed
 }
 
-func (s *joinedScanner) scannerOf(part joinedPart) (_ Scanner, err error) {
-	if s.scanners == nil {
-		s.scanners = make([]Scanner, len(s.sources))
+func (v *joinedVariants) namerOf(part member) (_ Namer, err error) {
+	if v.namers[part.storage] == nil {
+		v.namers[part.storage], err = v.sources[part.storage].Variants()
 	}
-	if s.scanners[part.source] == nil {
-		s.scanners[part.source], err = s.sources[part.source].scanner()
-		err = cmp.Or(err, s.room.Reserve(scannerBytes))
-		if c, ok := s.scanners[part.source].(Confiner); ok {
-			c.Confine(s.sources[part.source].time)
-		}
-	}
-	return s.scanners[part.source], err
+	return v.namers[part.storage], err
 }
 
-// The memory of a sample in columns, and of the page that a scanner holds.
-const sampleBytes, scannerBytes = 16, 32 << 10
-
-// reserve reserves memory for the longest series so far.
-func (s *joinedScanner) reserve() error {
-	need := s.values + len(s.columns.Starts)/2
-	if err := s.room.checkCount(s.values); err != nil || need <= s.held {
-		return err
-	}
-	more := 2*need - s.held // as the columns grow
-	s.held += more
-	return s.room.Reserve(more * sampleBytes)
-}
-
-// append appends the samples of a part to the columns.
-func (s *joinedScanner) append(part joinedPart) error {
-	source, c := s.sources[part.source], &s.columns
-	scanner, err := s.scannerOf(part)
+// AppendKey implements Namer. Each source has its own numbers, so equal labels may have several keys.
+func (v *joinedVariants) AppendKey(key []byte, series uint32) ([]byte, error) {
+	part := v.partsOf(series)[0]
+	namer, err := v.namerOf(part)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return scanner.Scan([]uint32{part.series}, func(_ uint32, more *Columns) {
-		from, to := more.UpTo(source.time.After), more.UpTo(source.time.UpTo)
-		if more.Histograms == nil {
-			c.Times = grown(c.Times, to-from)
-			if c.Values = grown(c.Values, to-from); c.Unmarked && !more.Unmarked {
-				c.appendUnmarked(more.Times[from:to], more.Values[from:to], more.Starts.from(from))
-			} else {
-				c.appendFloats(more.Times[from:to], more.Values[from:to], more.Starts.from(from))
-			}
-			s.values += to - from
-			if c.Histograms != nil && from < to { // they are markers, or an error
-				s.table.AppendMarker(more.Times[from])
-			}
-			return
-		}
-		if from == to {
-			return
-		}
-		// The hint of a storage's first histogram knows nothing of the storage before.
-		if first := &more.Histograms.Rows[from]; first.Hint != histogram.GaugeType {
-			first.Hint = histogram.UnknownCounterReset
-		}
-		s.table.append(more.Histograms, from, to)
-		c.Histograms = &s.table.Table
-		s.values = len(c.Values) + s.table.Bytes()/histogramUnit
-	})
+	longer, err := namer.AppendKey(key, part.series)
+	if len(longer) > len(key) {
+		longer = binary.LittleEndian.AppendUint32(longer, part.storage)
+	}
+	return longer, err
+}
+
+// Labels implements Namer.
+func (v *joinedVariants) Labels(series uint32) (labels.Labels, error) {
+	part := v.partsOf(series)[0]
+	namer, err := v.namerOf(part)
+	if err != nil {
+		return labels.EmptyLabels(), err
+	}
+	return namer.Labels(part.series)
 }
 
 // grown doubles a column that is too short. append would add only a quarter to a long one.

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"testing"
@@ -151,17 +152,21 @@ func TestSeriesOfStoragesAreEvaluatedAlike(t *testing.T) {
 	for n, values := range s.values {
 		list = append(list, storage.NewListSeries(s.allLabels(uint32(n)), samplesOf(s.times, values)))
 	}
-	var all Joined
-	for _, time := range []Slice{{-1, 20_000}, {20_000, 90_000}} {
-		source, err := SourceOf(&seriesList{list: list}, time, plan)
-		require.NoError(t, err)
-		require.NoError(t, all.Add(source, Room{}))
-	}
-	result, err := all.Evaluation(plan, Room{MaxValues: math.MaxInt}).Run(t.Context(), workers.New(2))
+	e, err := EvaluationOf(&seriesList{list: list}, plan)
+	require.NoError(t, err)
+	result, err := joinedIn(t, e, plan, Room{MaxValues: math.MaxInt}, Slice{-1, 20_000}, Slice{20_000, 90_000})
 	require.NoError(t, err)
 	got, err := plan.Join(t.Context(), workers.New(2), []*Result{result}, Room{})
 	require.NoError(t, err)
 	require.Equal(t, want, got.Series)
+}
+
+// joinedIn evaluates a plan as if each slice of a storage's time were in another one.
+func joinedIn(t *testing.T, e *Evaluation, plan *Plan, room Room, times ...Slice) (*Result, error) {
+	w := workers.New(2)
+	return RunJoined(t.Context(), w, plan, room, len(times), func(_ context.Context, i int, room Room) (*Source, error) {
+		return new(*e).Source(w, times[i], room)
+	})
 }
 
 // point is a sample of a list series.

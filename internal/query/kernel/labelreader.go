@@ -1,9 +1,6 @@
 package kernel
 
 import (
-	"encoding/binary"
-	"hash/maphash"
-
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/base/cursor"
@@ -12,64 +9,90 @@ import (
 // noLabelName is not the name of any label, because it is not UTF-8.
 const noLabelName = "\xff"
 
-// labelCaches are the caches of an evaluation's labelReaders.
+// labelCaches are the caches of a storage's labelReaders.
 type labelCaches struct {
-	keys, identities *seriesCache[string]
-	labels           *seriesCache[labels.Labels]
+	groups     *seriesCache[Hash]
+	identities *seriesCache[string]
+	labels     *seriesCache[labels.Labels]
 }
 
-func (e *Evaluation) labelCaches() (c labelCaches) {
-	names, except := e.Plan.Labels()
-	if e.Plan.Steps() > 0 && (except || len(names) > 0) {
-		if c.labels = newSeriesCache[labels.Labels](e, "labels"); e.Plan.Aggregation != None {
-			c.keys = newSeriesCache[string](e, "keys")
+// openCaches prepares the storage for the labelReaders of a plan. save ends their use.
+func (e *Evaluation) openCaches(plan *Plan, mayFill func() bool) {
+	for _, s := range e.sources {
+		s.openCaches(plan, mayFill)
+	}
+	c := &e.caches
+	if *c = (labelCaches{}); !e.usesMemo() {
+		return
+	}
+	names, except := plan.Labels()
+	pattern := e.memoPattern(names, except)
+	if plan.Steps() > 0 && (except || len(names) > 0) {
+		c.labels = newSeriesCache[labels.Labels](e, "labels", pattern, mayFill)
+		if plan.Aggregation != None {
+			c.groups = newSeriesCache[Hash](e, "groups", pattern, mayFill)
 		}
 	}
 	switch {
-	case len(e.Plan.Slices) == 0:
-	case e.Plan.HashLabels:
-		c.identities = newSeriesCache[string](e, "hashed identities")
+	case len(plan.Slices) == 0:
+	case plan.HashLabels:
+		c.identities = newSeriesCache[string](e, "hashed identities", pattern, mayFill)
 	default:
-		c.identities = newSeriesCache[string](e, "identities")
+		c.identities = newSeriesCache[string](e, "identities", pattern, mayFill)
 	}
-	return c
 }
 
-func (c labelCaches) save() {
-	c.keys.save()
-	c.identities.save()
-	c.labels.save()
+func (e *Evaluation) saveCaches() {
+	for _, s := range e.sources {
+		s.saveCaches()
+	}
+	e.caches.groups.save()
+	e.caches.identities.save()
+	e.caches.labels.save()
 }
 
 // labelReader is a Scanner that looks for labels in the caches first.
 type labelReader struct {
 	Scanner
-	keys, identities *cacheCursor[string]
-	labels           *cacheCursor[labels.Labels]
+	groups     *cacheCursor[Hash]
+	identities *cacheCursor[string]
+	labels     *cacheCursor[labels.Labels]
+	hasher     labelHasher
+	joined     *joinedScanner // the Scanner, if it is one
 	// unhashed selects the labels that a Merger reads. It is nil if no labels are hashed.
 	unhashed *grouper
 }
 
-func (e *Evaluation) labelReader(s Scanner) labelReader {
-	r := labelReader{Scanner: s, keys: e.caches.keys.cursor(), identities: e.caches.identities.cursor(), labels: e.caches.labels.cursor()}
-	if e.Plan.HashLabels {
-		if names, except := e.Plan.Labels(); !except {
+func (e *Evaluation) labelReader(plan *Plan) (*labelReader, error) {
+	s, err := e.Scanner()
+	if err != nil {
+		return nil, err
+	}
+	r := &labelReader{
+		Scanner: s, hasher: newLabelHasher(s, hashOfLabel),
+		groups: e.caches.groups.cursor(), identities: e.caches.identities.cursor(), labels: e.caches.labels.cursor(),
+	}
+	if r.joined, _ = s.(*joinedScanner); plan.HashLabels {
+		if names, except := plan.Labels(); !except {
 			r.unhashed = new(newGrouper(append(names, VariantLabels()...), false))
 		}
 	}
-	return r
+	return r, nil
 }
 
-// AppendKey implements Namer.
-func (r *labelReader) AppendKey(dst []byte, series uint32) ([]byte, error) {
-	if known := r.keys.get(series); known != nil {
-		return append(dst, *known...), nil
+// group returns the hash of the labels of a series' group.
+func (r *labelReader) group(series uint32) (Hash, error) {
+	if r.joined != nil {
+		return r.joined.group(series)
 	}
-	all, err := r.Scanner.AppendKey(dst, series)
-	if err == nil && r.keys.accepts() {
-		r.keys.add(series, string(all[len(dst):]), len(all)-len(dst))
+	if known := r.groups.get(series); known != nil {
+		return *known, nil
 	}
-	return all, err
+	h, err := r.hasher.of(series)
+	if err == nil && r.groups.accepts() {
+		r.groups.add(series, h, 0)
+	}
+	return h, err
 }
 
 // Labels implements Namer.
@@ -94,18 +117,12 @@ func (r *labelReader) identity(buffer []byte, series uint32) ([]byte, error) {
 		return nil, err
 	}
 	if r.unhashed != nil {
-		var hash [16]byte
-		for i, seed := range identitySeeds {
-			binary.LittleEndian.PutUint64(hash[8*i:], maphash.Bytes(seed, identity))
-		}
+		hash := hashOfBytes(identity).appendTo(make([]byte, 0, 16))
 		kept, _, _ := r.unhashed.keyOfBytes(identity) // a Scanner's own bytes are well-formed
-		identity = cursor.AppendBytes(cursor.AppendBytes(append(identity[:0], kept...), []byte(noLabelName)), hash[:])
+		identity = cursor.AppendBytes(cursor.AppendBytes(append(identity[:0], kept...), []byte(noLabelName)), hash)
 	}
 	if r.identities.accepts() {
 		r.identities.add(series, string(identity), len(identity))
 	}
 	return identity, nil
 }
-
-// identitySeeds are random, so that nobody can choose labels that collide.
-var identitySeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}

@@ -17,12 +17,6 @@ import (
 
 const listedBytes = 16
 
-// numberedNamer is a Namer whose keys have 4 bytes for each label.
-type numberedNamer interface {
-	// Pair returns the label with a number.
-	Pair(number uint32) (name, value string, err error)
-}
-
 // LoadedSeries is how many series a labelLoader gets at once.
 const LoadedSeries = 32
 
@@ -30,59 +24,60 @@ const LoadedSeries = 32
 type labelLoader interface{ Load(series []uint32) }
 
 // list is Run for Listed. It is too short to take workers.
-func (e *Evaluation) list(ctx context.Context) (*Result, error) {
-	namer, err := e.Variants()
-	found := variants{Namer: namer}
-	for i := 0; i < len(e.Series) && err == nil; i++ {
-		err = found.add(e.Series[i])
+func list(ctx context.Context, plan *Plan, room Room, storages []*Evaluation, mayFill func() bool) (*Result, error) {
+	result := new(Result)
+	for _, e := range storages {
+		namer, err := e.Variants()
+		found := variants{Namer: namer}
+		for i := 0; i < len(e.Series) && err == nil; i++ {
+			err = found.add(e.Series[i])
+		}
+		result.Samples.Windows += int64(len(e.Series))
+		if result.Variant.add(found.found); err == nil && len(plan.Keys) > 0 {
+			result.States, err = e.appendHashes(ctx, result.States, plan, room, mayFill)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	result := &Result{Samples: Samples{Windows: int64(len(e.Series))}, Variant: found.found}
-	if err != nil || len(e.Plan.Keys) == 0 {
-		return result, err
-	}
+	return result, nil
+}
+
+// appendHashes appends the two hashes of each series.
+func (e *Evaluation) appendHashes(ctx context.Context, dst []States, plan *Plan, room Room, mayFill func() bool) ([]States, error) {
 	scanner, err := e.Scanner()
-	cache := newSeriesCache[labelHash](e, "hashes")
-	defer cache.save()
-	h := &labelHasher{Namer: scanner, cached: cache.cursor(), keys: e.Plan.Keys}
-	h.numbered, _ = scanner.(numberedNamer)
+	h := &listedHasher{labelHasher: newLabelHasher(scanner, func(l labels.Label) Hash { return listedHash(l, plan.Keys) })}
+	if e.usesMemo() {
+		cache := newSeriesCache[Hash](e, "hashes", e.memoPattern(plan.Keys, false)+e.memoPattern(plan.Labels()), mayFill)
+		defer cache.save()
+		h.cached = cache.cursor()
+	}
 	h.loader, _ = scanner.(labelLoader)
 	for block := range slices.Chunk(e.Series, manyStates/listedBytes) {
-		if err = cmp.Or(err, ctx.Err(), e.Room.Reserve(listedBytes*len(block))); err != nil {
+		if err = cmp.Or(err, ctx.Err(), room.Reserve(listedBytes*len(block))); err != nil {
 			break
 		}
 		hashes := make(States, 0, listedBytes*len(block))
 		for i := 0; i < len(block) && err == nil; i++ {
-			var sum labelHash
+			var sum Hash
 			sum, err = h.ofFirst(block[i:])
-			hashes = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(hashes, sum.key), sum.group)
+			hashes = sum.appendTo(hashes)
 		}
-		result.States = append(result.States, hashes)
+		dst = append(dst, hashes)
 	}
-	return result, err
+	return dst, err
 }
 
-type labelHash struct{ key, group uint64 }
-
-func (h *labelHash) add(other labelHash) { h.key, h.group = h.key+other.key, h.group+other.group }
-
-// labelHasher hashes the labels of series.
-type labelHasher struct {
-	Namer
-	numbered numberedNamer // or nil
-	loader   labelLoader   // or nil
-	loaded   int           // series that it has loaded and that were not hashed yet
-	cached   *cacheCursor[labelHash]
-	keys     []string
-	numbers  []byte
-	// recent has hashes by the numbers of their labels, plus 1. Most series share most of their labels.
-	recent [256]struct {
-		number uint64
-		labelHash
-	}
+// listedHasher hashes the labels of series for Listed.
+type listedHasher struct {
+	labelHasher
+	loader labelLoader // or nil
+	loaded int         // series that it has loaded and that were not hashed yet
+	cached *cacheCursor[Hash]
 }
 
 // ofFirst returns the hashes of a series. The others will follow.
-func (h *labelHasher) ofFirst(series []uint32) (labelHash, error) {
+func (h *listedHasher) ofFirst(series []uint32) (Hash, error) {
 	h.loaded--
 	if known := h.cached.get(series[0]); known != nil {
 		return *known, nil
@@ -98,34 +93,11 @@ func (h *labelHasher) ofFirst(series []uint32) (labelHash, error) {
 	return sum, err
 }
 
-func (h *labelHasher) of(series uint32) (sum labelHash, err error) {
-	if h.numbered == nil {
-		return h.ofTexts(series)
-	}
-	h.numbers, err = h.AppendKey(h.numbers[:0], series)
-	for rest := h.numbers; len(rest) > 0 && err == nil; rest = rest[4:] {
-		number := binary.LittleEndian.Uint32(rest)
-		known := &h.recent[uint8(number)]
-		if known.number != uint64(number)+1 {
-			var name, value string
-			name, value, err = h.numbered.Pair(number)
-			known.number, known.labelHash = uint64(number)+1, h.ofLabel(name, value)
-		}
-		sum.add(known.labelHash)
-	}
-	return sum, err
-}
-
-func (h *labelHasher) ofTexts(series uint32) (sum labelHash, err error) {
-	ls, err := h.Labels(series)
-	ls.Range(func(l labels.Label) { sum.add(h.ofLabel(l.Name, l.Value)) })
-	return sum, err
-}
-
-func (h *labelHasher) ofLabel(name, value string) (hash labelHash) {
-	high, low := bits.Mul64(xxhash.Sum64String(name)|1, xxhash.Sum64String(value))
-	if hash.group = high ^ low; slices.Contains(h.keys, name) {
-		hash.key = hash.group
+// listedHash returns what a label adds to the hash of the keys, and to that of the group. All nodes get the same.
+func listedHash(l labels.Label, keys []string) (hash Hash) {
+	high, low := bits.Mul64(xxhash.Sum64String(l.Name)|1, xxhash.Sum64String(l.Value))
+	if hash[1] = high ^ low; slices.Contains(keys, l.Name) {
+		hash[0] = hash[1]
 	}
 	return hash
 }
@@ -155,15 +127,15 @@ func CensusOf(places []*Result, room Room) (c Census, _ error) {
 		return c, err
 	}
 	// The keys are hashes already, so they give the slots. A free one is zero.
-	slots := make([]labelHash, bytes/listedBytes*3/2+1)
+	slots := make([]Hash, bytes/listedBytes*3/2+1)
 	for _, hashes := range all {
 		for ; len(hashes) >= listedBytes; hashes = hashes[listedBytes:] {
-			h := labelHash{binary.LittleEndian.Uint64(hashes) | 1, binary.LittleEndian.Uint64(hashes[8:])}
-			at, _ := bits.Mul64(h.key, uint64(len(slots)))
-			for slots[at].key != 0 && slots[at].key != h.key {
+			h := Hash{binary.LittleEndian.Uint64(hashes) | 1, binary.LittleEndian.Uint64(hashes[8:])}
+			at, _ := bits.Mul64(h[0], uint64(len(slots)))
+			for slots[at][0] != 0 && slots[at][0] != h[0] {
 				at = (at + 1) % uint64(len(slots))
 			}
-			c.Ambiguous, slots[at] = c.Ambiguous || slots[at].key != 0 && slots[at] != h, h
+			c.Ambiguous, slots[at] = c.Ambiguous || slots[at][0] != 0 && slots[at] != h, h
 		}
 	}
 	return c, nil

@@ -3,6 +3,7 @@ package kernel
 import (
 	"cmp"
 	"context"
+	"math"
 	"math/bits"
 	"slices"
 	"sync/atomic"
@@ -48,7 +49,10 @@ func gather(ctx context.Context, places []*Result, room Room) (*gathered, error)
 		return nil, err
 	}
 	g := &gathered{pieces: make([]piece, 0, n), groups: make([]gatheredGroup, 0, min(n, 2*most))}
-	table := make([]uint32, 2<<bits.Len(uint(n))) // positions of groups, from 1
+	var table []uint32 // positions of groups, from 1; nil if no rows have equal labels
+	if len(places) > 1 || n > 0 && places[0].repeatsLabels {
+		table = make([]uint32, 2<<bits.Len(uint(n)))
+	}
 	for _, r := range places {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -63,8 +67,12 @@ func gather(ctx context.Context, places []*Result, room Room) (*gathered, error)
 }
 
 func (g *gathered) add(table []uint32, p piece) {
-	at, hash := len(g.pieces), p.row.Labels.Hash()
-	g.pieces = append(g.pieces, p)
+	at := len(g.pieces)
+	if g.pieces = append(g.pieces, p); table == nil {
+		g.groups = append(g.groups, gatheredGroup{0, at, at, p.row.Steps()})
+		return
+	}
+	hash := p.row.Labels.Hash()
 	for probe := hash; ; probe++ {
 		slot := &table[probe&uint64(len(table)-1)]
 		if *slot == 0 {
@@ -170,7 +178,12 @@ func (m *merging) series(group int) (Series, error) {
 	}
 	if !r.isPlain() {
 		m.values = resized(m.values, r.Steps())
-		err = r.finish(m.memory.aggregation, m.values)
+		r.finish(m.memory.aggregation, m.values, func(step int) float64 {
+			if math.IsInf(r.Values[step], 0) {
+				err = Overflow
+			}
+			return r.Values[step]
+		})
 		r.Values, scratch = m.values, true
 	}
 	histograms, notes, odd := r.finishHistograms(m.memory.aggregation, r.Values)

@@ -338,7 +338,7 @@ func (m *Merger) Result() (*Result, error) {
 	if err := cmp.Or(m.sweep(math.MaxInt64), m.reserve()); err != nil {
 		return nil, err
 	}
-	m.result.Rows = m.rows.rows
+	m.result.Rows, m.result.repeatsLabels = m.rows.rows, true
 	result := m.result // which does not hold the series
 	return &result, nil
 }

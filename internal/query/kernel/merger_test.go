@@ -139,12 +139,9 @@ func TestTooManyStatesAreRejectedBeforeTheyAreAllocatedOrReserved(t *testing.T) 
 
 func TestAJoinedSeriesCountsAgainstTheLimitOfValues(t *testing.T) {
 	s, plan := shelfOf(1), &Plan{Function: QuantileOverTime, Start: 60_000, End: 60_000, Step: 1, Window: 70_000}
-	source, err := (&Evaluation{Series: []uint32{0}, Scanner: func() (Scanner, error) { return s, nil }}).Source(Slice{-1, 60_000})
-	require.NoError(t, err)
-	var all Joined
-	require.NoError(t, all.Add(source, Room{}))
+	e := &Evaluation{Series: []uint32{0}, Scanner: func() (Scanner, error) { return s, nil }, Variants: func() (Namer, error) { return s, nil }}
 	for most, want := range map[int]error{len(s.times): nil, len(s.times) - 1: ErrNotTaken} {
-		_, err = all.Evaluation(plan, Room{MaxValues: most}).Run(t.Context(), workers.New(1))
+		_, err := joinedIn(t, e, plan, Room{MaxValues: most}, Slice{-1, 60_000})
 		require.ErrorIs(t, err, want)
 	}
 }
@@ -197,7 +194,7 @@ func FuzzMerger(f *testing.F) {
 		f.Add([]byte(statesOf(p, c, p.Merger(f.Context(), everyStep(p), Room{}).slices, labels.FromStrings("a", "b"))[0]), uint8(Rate), i > 0, i > 1)
 	}
 	f.Fuzz(func(t *testing.T, states []byte, function uint8, starts, long bool) {
-		p := planOf(Function(int(function)%len(functions)), starts, long)
+		p := planOf(Function(function), starts, long)
 		if !p.Function.HasStates() {
 			return
 		}

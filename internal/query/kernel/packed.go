@@ -74,10 +74,10 @@ func appendRuns(dst []byte, values []float64) []byte {
 func findRun(values []float64) (from, to int) {
 	for ; from+runStride <= len(values); from += runStride {
 		bits := math.Float64bits(values[from])
-		if to = from + runStride; bits != math.Float64bits(values[to-1]) || !isConstant(values[from:to]) {
+		if to = from + runStride; bits != math.Float64bits(values[to-1]) || !IsConstant(values[from:to]) {
 			continue
 		}
-		if isConstant(values[to-1:]) {
+		if IsConstant(values[to-1:]) {
 			return from, len(values)
 		}
 		for math.Float64bits(values[to]) == bits {

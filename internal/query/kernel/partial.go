@@ -62,10 +62,8 @@ func (a Aggregation) alone(values []float64) {
 			}
 		}
 	case a.sums(): // Prometheus adds a rounding error of 0
-		for i, v := range values {
-			if math.Float64bits(v) == negativeZero {
-				values[i] = 0
-			}
+		for i := countOthers(values, negativeZero); i < len(values); i += countOthers(values[i:], negativeZero) {
+			values[i] = 0
 		}
 	}
 }
@@ -217,8 +215,12 @@ func (p *Partial) merge(a Aggregation, other *Partial, first int) {
 func (p *Partial) mergeSums(other *Partial) {
 	n := len(other.Counts)
 	sums, carries, counts := p.Values[:n], p.Carries[:n], p.Counts[:n]
-	values, theirCarries := other.Values[:n], other.Carries[:n]
-	for i, more := range other.Counts {
+	values, theirCarries, i := other.Values[:n], other.Carries[:n], 0
+	if hasVectors() {
+		i = vectorMergeSums(other.Counts, counts, values, sums, theirCarries, carries)
+	}
+	for ; i < n; i++ {
+		more := other.Counts[i]
 		switch total, lost := twoSum(sums[i], values[i]); {
 		case more == 0:
 		case counts[i] == 0:
@@ -234,24 +236,36 @@ func (p *Partial) mergeSums(other *Partial) {
 	}
 }
 
-// finish writes the final values of a partial that is not plain.
-func (p *Partial) finish(a Aggregation, values []float64) error {
-	copy(values, p.Values)
-	for i, n := range p.Counts {
-		switch {
-		case n == 0:
-			values[i] = Missing()
-		case a == Sum:
-			values[i] += p.Carries[i]
-		case a == Average && math.IsInf(values[i], 0):
-			return Overflow // Prometheus computes this differently
-		case a == Average:
-			values[i] = values[i]/float64(n) + p.Carries[i]/float64(n)
-		case a == Count:
+// finish writes the final values of a partial that is not plain. They may replace its own. For an
+// average whose sum is not finite, it calls overflown: Prometheus computes that differently.
+func (p *Partial) finish(a Aggregation, values []float64, overflown func(step int) float64) {
+	values = values[:len(p.Counts)]
+	switch a {
+	case Sum:
+		sums, carries := p.Values[:len(values)], p.Carries[:len(values)]
+		for i := range values {
+			values[i] = sums[i] + carries[i]
+		}
+	case Average:
+		for i, n := range p.Counts {
+			if sum := p.Values[i]; math.Abs(sum) <= math.MaxFloat64 {
+				values[i] = sum/float64(n) + p.Carries[i]/float64(n)
+			} else {
+				values[i] = overflown(i)
+			}
+		}
+	case Count:
+		for i, n := range p.Counts {
 			values[i] = float64(n)
-		case a == Group:
-			values[i] = 1
+		}
+	case Group:
+		Fill(values, 1)
+	default:
+		copy(values, p.Values)
+	}
+	for i, n := range p.Counts {
+		if n == 0 {
+			values[i] = Missing()
 		}
 	}
-	return nil
 }

@@ -94,27 +94,33 @@ func selectAt(v []float64, rank int) []float64 {
 			break
 		}
 		a, b, c := v[lo], v[(lo+hi)/2], v[hi]
-		pivot, i, j := max(min(a, b), min(max(a, b), c)), lo, hi
-		for i <= j {
-			for v[i] < pivot {
-				i++
-			}
-			for v[j] > pivot {
-				j--
-			}
-			if i <= j {
-				v[i], v[j] = v[j], v[i]
-				i, j = i+1, j-1
-			}
-		}
+		pivot := max(min(a, b), min(max(a, b), c))
+		below := lo + partition(v[lo:hi+1], pivot)
 		switch {
-		case rank <= j:
-			hi = j
-		case rank >= i:
-			lo = i
-		default:
-			return v[rank:]
+		case rank < below:
+			hi = below - 1
+		case below > lo:
+			lo = below
+		default: // the pivot is the least value, and may be there many times
+			lo += partition(v[lo:hi+1], math.Nextafter(pivot, math.Inf(1)))
+			if rank < lo || math.IsInf(pivot, 1) {
+				return v[rank:]
+			}
 		}
 	}
 	return v[rank:]
+}
+
+// partition moves the numbers below a pivot to the front, and returns how many they are. It is Lomuto's
+// scheme without a branch, of which the processor would mispredict half.
+func partition(v []float64, pivot float64) (below int) {
+	for i, x := range v {
+		v[i], v[below] = v[below], x
+		var one int
+		if x < pivot {
+			one = 1
+		}
+		below += one
+	}
+	return below
 }

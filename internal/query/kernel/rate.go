@@ -46,6 +46,11 @@ func (p *Plan) perSeconds() float64 {
 	return 1
 }
 
+// hasSmallDivisor reports whether vectorFactors divides exactly.
+func (p *Plan) hasSmallDivisor() bool {
+	return p.Window < 1<<40 && (p.Function != Rate || p.Window%1000 == 0)
+}
+
 // setFactors sets the factors of the stretches, unless they are set. For irate they are divisors:
 // the seconds between the last two samples.
 func (e *Evaluator) setFactors(times []int64) {
@@ -63,7 +68,7 @@ func (e *Evaluator) setFactors(times []int64) {
 			continue
 		}
 		i, start := 0, p.windowEnd(ws.first+int(s.from))-p.Window
-		if e.vectors && len(to) >= lanes && p.Window < 1<<52 {
+		if e.vectors && len(to) >= lanes && p.hasSmallDivisor() {
 			i = vectorFactors(factors, from, to, times, start, p.Step, p.Window, p.perSeconds())
 		}
 		for before, factor := (extent{}), 0.; i < len(to); i++ {

@@ -10,19 +10,15 @@ import (
 
 // reader evaluates series for one worker.
 type reader struct {
-	labelReader
+	storageReaders
+	storage   *storageReader // of the current series
 	evaluator *Evaluator
 	steps     int
-	newest    newestScanner  // nil unless the plan needs only newest samples
-	quantiles *joinedScanner // nil unless the plan is one quantile over several storages
-	variants  variants       // without a Namer if the plan keeps the name
 	failed    error
 	room      Room
 	reserved  int // the number of steps for which the evaluator may have scratch space
 
-	seeker   Seeker  // nil unless the plan and the storage allow seeking
-	slices   []Slice // for the seeker
-	ends     []int64 // of the plan's windows
+	ends     []int64 // of the plan's windows, for a Seeker
 	timeline Timeline
 	states   []States // of the series since takeStates
 	left     int      // how many series may still add theirs
@@ -37,41 +33,39 @@ type reader struct {
 	histograms *histogramEvaluator
 }
 
-func (e *Evaluation) reader(ctx context.Context, steps int) (*reader, error) {
-	s, err := e.Scanner()
-	if err != nil {
-		return nil, err
-	}
-	if steps > fewSteps && e.Room.Take != nil {
-		bytes := steps // Evaluator.filled
-		if e.Plan.StartTimestamps {
+// reader returns one for another worker.
+func (r *run) reader(ctx context.Context) (*reader, error) {
+	steps, bytes := r.plan.Steps(), len(r.plan.Slices)*sliceBytes
+	if steps > fewSteps {
+		bytes += steps // Evaluator.filled
+		if r.plan.StartTimestamps {
 			bytes += steps * noteBytes
 		}
-		if err := e.Room.Take(bytes); err != nil {
-			return nil, err
+	}
+	if err := r.room.Reserve(bytes); err != nil {
+		return nil, err
+	}
+	added := &reader{storageReaders: storageReaders{run: r}, evaluator: NewEvaluator(ctx, r.plan), steps: steps, room: r.room, reserved: fewSteps, timeline: r.plan.timeline()}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.readers = append(r.readers, added)
+	return added, nil
+}
+
+// report adds to a result what the worker has noticed.
+func (r *reader) report(to *Result) {
+	for _, s := range r.open {
+		if s != nil {
+			to.Variant.add(s.variants.found)
 		}
 	}
-	p := e.Plan
-	r := &reader{labelReader: e.labelReader(s), evaluator: NewEvaluator(ctx, p), steps: steps, room: e.Room, reserved: fewSteps, timeline: p.timeline()}
-	if p.Function == Newest && steps == 1 && len(p.Slices) == 0 {
-		r.newest, _ = s.(newestScanner)
+	to.addNotes(0, r.evaluator.notes)
+	if h := r.evaluator.histograms; h != nil {
+		to.addNotes(0, h.notes)
 	}
-	if p.Function == QuantileOverTime && steps == 1 {
-		r.quantiles, _ = s.(*joinedScanner)
+	for i, filled := range r.evaluator.filled {
+		to.Filled[i] = to.Filled[i] || filled
 	}
-	if seeker, ok := s.(Seeker); ok && p.seeks() {
-		r.seeker = seeker
-		r.slices, r.ends = p.everySlice()
-	}
-	if p.DropsName() && steps > 0 {
-		if r.variants.Namer, err = e.Variants(); err != nil {
-			return nil, err
-		}
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.readers = append(e.readers, r)
-	return r, nil
 }
 
 const (
@@ -83,16 +77,17 @@ const (
 
 // reserve reserves scratch space for the life of a series.
 func (r *reader) reserve(c *Columns) error {
-	if r.steps <= r.reserved || r.room.Take == nil || len(c.Times) == 0 {
+	first, last, some := c.bounds()
+	if r.steps <= r.reserved || !some {
 		return nil
 	}
-	_, steps := r.evaluator.plan.life(c.Times[0], c.Times[len(c.Times)-1])
+	_, steps := r.evaluator.plan.life(first, last)
 	more := steps - r.reserved
 	if more <= 0 {
 		return nil
 	}
 	r.reserved = steps
-	return r.room.Take(more * scratchBytes)
+	return r.room.Reserve(more * scratchBytes)
 }
 
 // seeks reports whether a Seeker may evaluate the plan. Sums of a storage's own steps are not
@@ -106,11 +101,16 @@ func (p *Plan) seeks() bool {
 // read calls visit with the row of each series that has a value. The row begins at step first, has
 // a value at both ends, and is valid only during the call.
 // read returns the number of samples that were read. It stops at an error of visit.
-func (r *reader) read(series []uint32, visit func(series uint32, first int, row []float64) error) (all Samples, err error) {
-	r.failed, r.left = nil, len(series)
+func (r *reader) read(storage int, series []uint32, visit func(series uint32, first int, row []float64) error) (all Samples, err error) {
+	s, err := r.of(storage)
+	if err != nil {
+		return all, err
+	}
+	r.storage, r.failed, r.left = s, nil, len(series)
+	r.evaluator.run = noRun // each storage counts its own
 	note := func(series uint32) {
-		if r.failed == nil && r.variants.Namer != nil {
-			r.failed = r.variants.add(series)
+		if r.failed == nil && s.variants.Namer != nil {
+			r.failed = s.variants.add(series)
 		}
 		if r.failed == nil && len(r.row) > 0 {
 			r.failed = visit(series, r.first, r.row)
@@ -124,26 +124,30 @@ func (r *reader) read(series []uint32, visit func(series uint32, first int, row 
 			note(series)
 		}
 		r.first, r.histograms, r.left = 0, nil, r.left-1
-		r.timeline.reset()
+		if len(r.timeline.states) > 0 || r.timeline.NeedsStarts() {
+			r.timeline.reset()
+		}
 	}
 	switch {
-	case r.newest != nil:
-		err = r.newest.ScanNewest(series, func(series uint32, value float64) {
+	case s.newest != nil:
+		err = s.newest.ScanNewest(series, func(series uint32, value float64) {
 			if r.row = r.evaluator.single(value); !IsMissing(value) {
 				all.Add(Samples{1, 1, 1})
 			}
 			note(series)
 		}, evaluate)
-	case r.quantiles != nil:
-		err = r.quantiles.scanQuantile(r.evaluator.plan, series, func(series uint32, value float64, samples int) {
+	case s.quantiles != nil:
+		err = s.quantiles.scanQuantile(series, func(series uint32, value float64, samples int) {
 			r.row, r.evaluator.filled[0] = r.evaluator.single(value), true
 			all.Add(Samples{int64(samples), int64(samples), 1})
 			note(series)
 		}, evaluate)
-	case r.seeker != nil:
-		err = r.seeker.Seek(series, r.slices, &r.timeline, evaluate)
+	case s.seeker != nil:
+		var slices []Slice
+		slices, r.ends = r.run.everySlice()
+		err = s.seeker.Seek(series, slices, &r.timeline, evaluate)
 	default:
-		err = r.Scan(series, evaluate)
+		err = s.Scan(series, evaluate)
 	}
 	return all, cmp.Or(err, r.failed)
 }
@@ -193,7 +197,7 @@ func (r *reader) keepStates(series uint32, in []Slice) (err error) {
 	if r.timeline.NeedsStarts() && len(r.own) > len(in)*maxListedBytes {
 		return errManyResets
 	}
-	r.buffer, err = r.identity(r.buffer, series)
+	r.buffer, err = r.storage.identity(r.buffer, series)
 	size := len(r.own) + binary.MaxVarintLen32 + len(r.buffer)
 	if n := len(r.states); n == 0 || cap(r.states[n-1])-len(r.states[n-1]) < size {
 		r.states = append(r.states, make(States, 0, max(min(r.left*size, manyStates), size)))

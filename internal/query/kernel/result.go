@@ -8,9 +8,10 @@ import (
 
 // Result is the result of a plan in one place, such as one ReplicaSet.
 type Result struct {
-	// Rows have one row for each group. Only a Merger returns several, for different steps.
-	Rows    []Row
-	Samples Samples
+	// Rows have one row for each group. With repeatsLabels, they may have several, for different steps.
+	Rows          []Row
+	repeatsLabels bool
+	Samples       Samples
 	// Filled reports for each step whether a window had enough floats for the function,
 	// even if an operation dropped the value. Only the results of Run, Part and Splice
 	// have it.

@@ -3,6 +3,8 @@ package kernel
 import (
 	"fmt"
 	"sync/atomic"
+
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // Room limits the memory of a result.
@@ -15,6 +17,8 @@ type Room struct {
 	// TakeStates is told how many bytes the states of one result will have, as far as that is
 	// known. They are not kept, so they do not add up as rows do. Nil means no limit.
 	TakeStates func(bytes int) error
+	// Buffers, unless nil, lend the memory of values. The result is then valid only until they are released.
+	Buffers *workers.Buffers
 }
 
 // ReserveStates reserves memory for all states of a result so far, before they are allocated.

@@ -64,7 +64,7 @@ func (m *rowMemory) release(r *Row) {
 // keep gives a row a copy of some values.
 func (m *rowMemory) keep(r *Row, first int, values []float64) error {
 	n, bits := len(values), math.Float64bits(values[0])
-	if r.First = first; n >= sharedSteps && isConstant(values) {
+	if r.First = first; n >= sharedSteps && IsConstant(values) {
 		known := m.constants[bits]
 		if r.shared = known != nil || len(m.constants) < mostConstants; n <= len(known) {
 			r.Values = known[:n:n]
@@ -75,6 +75,9 @@ func (m *rowMemory) keep(r *Row, first int, values []float64) error {
 	if err != nil {
 		return err
 	}
+	if p.Values == nil {
+		p.Values = m.room.Buffers.Floats(n)
+	}
 	if r.Values = append(p.Values[:0], values...); r.shared {
 		if m.constants == nil {
 			m.constants = make(map[uint64][]float64)
@@ -84,13 +87,13 @@ func (m *rowMemory) keep(r *Row, first int, values []float64) error {
 	return nil
 }
 
-// isConstant reports whether all of at least one value have the same bits.
-func isConstant(values []float64) bool {
+// IsConstant reports whether all of at least one value have the same bits.
+func IsConstant(values []float64) bool {
 	return bytes.Equal(memoryOf(values[1:]), memoryOf(values[:len(values)-1]))
 }
 
 // memoryOf returns the bytes of numbers, which the runtime compares and copies with vector instructions.
-func memoryOf(all []float64) []byte {
+func memoryOf[N int64 | float64](all []N) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(all))), len(all)*valueBytes)
 }
 
@@ -115,12 +118,28 @@ func (m *rowMemory) cover(r *Row, steps, limit Span) error {
 	if err != nil {
 		return err
 	}
+	if wider.capacity() == 0 {
+		wider = m.allocate(all.Count())
+	}
 	if wider.reset(m.aggregation, all.Count()); has.Count() > 0 {
 		wider.merge(m.aggregation, &r.Partial, r.First-all.First)
 	}
 	m.release(r)
 	r.Partial, r.First = wider, all.First
 	return nil
+}
+
+// allocate returns the memory of a partial that is not plain.
+func (m *rowMemory) allocate(steps int) (p Partial) {
+	pairs := m.room.Buffers.Floats((steps + 1) / 2)
+	p.Counts = unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(pairs))), steps)
+	if !m.aggregation.counts() {
+		p.Values = m.room.Buffers.Floats(steps)
+	}
+	if m.aggregation.sums() {
+		p.Carries = m.room.Buffers.Floats(steps)
+	}
+	return p
 }
 
 // addValue adds the value of a series at one step to a row that shares nothing. Without an

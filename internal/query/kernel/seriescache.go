@@ -2,11 +2,13 @@ package kernel
 
 import (
 	"cmp"
-	"fmt"
+	"encoding/binary"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/query/selection"
 )
 
@@ -35,8 +37,9 @@ type cacheEntry[T any] struct {
 
 // seriesCache has one kind of value for the series of an evaluation. A nil cache has none.
 type seriesCache[T any] struct {
-	of  *Evaluation
-	key selection.Key
+	of      *Evaluation
+	key     selection.Key
+	mayFill func() bool
 	cacheEntry[T]
 	addedBytes atomic.Int64
 
@@ -44,20 +47,27 @@ type seriesCache[T any] struct {
 	cursors []*cacheCursor[T]
 }
 
-// newSeriesCache returns the cache of a kind of value, which may depend on Plan.Labels and Plan.Keys.
-func newSeriesCache[T any](e *Evaluation, kind string) *seriesCache[T] {
-	if e.Memo == nil || e.Plan.Long || len(e.Series) < minCachedSeries {
-		return nil
+// usesMemo reports whether the storage's series are worth caching.
+func (e *Evaluation) usesMemo() bool {
+	return e.Memo != nil && !e.Plan.Long && len(e.Series) >= minCachedSeries
+}
+
+// memoPattern returns the part of a key that names some labels, or with except all others.
+func (e *Evaluation) memoPattern(names []string, except bool) string {
+	pattern := strconv.AppendBool(make([]byte, 0, 256), except)
+	pattern = binary.AppendUvarint(pattern, uint64(len(names)))
+	for _, name := range names {
+		pattern = cursor.AppendBytes(pattern, name)
 	}
-	if e.memoPattern == "" {
-		names, except := e.Plan.Labels()
-		pattern := fmt.Appendf(nil, "%t %q %q", except, names, e.Plan.Keys)
-		for _, m := range e.Plan.Matchers { // these only keep selectors from displacing each other's series
-			pattern = append(append(append(pattern, m.Name...), byte(m.Type)), m.Value...)
-		}
-		e.memoPattern = string(pattern)
+	for _, m := range e.Plan.Matchers { // these only keep selectors from displacing each other's series
+		pattern = append(append(append(pattern, m.Name...), byte(m.Type)), m.Value...)
 	}
-	c := &seriesCache[T]{of: e, key: selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: e.memoPattern}}
+	return string(pattern)
+}
+
+// newSeriesCache returns the cache of a kind of value, which may depend on what the pattern names.
+func newSeriesCache[T any](e *Evaluation, kind, pattern string, mayFill func() bool) *seriesCache[T] {
+	c := &seriesCache[T]{of: e, mayFill: mayFill, key: selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: pattern}}
 	c.cacheEntry, _ = e.Memo.Get(c.key).(cacheEntry[T])
 	return c
 }
@@ -80,8 +90,8 @@ func (c *seriesCache[T]) save() {
 	}
 	var all []cachedSeries[T]
 	hits := 0
-	for _, cursor := range c.cursors {
-		all, hits = append(all, cursor.added...), hits+cursor.hits
+	for _, used := range c.cursors {
+		all, hits = append(all, used.added...), hits+used.hits
 	}
 	if c.full && 2*hits < len(c.series) { // the next evaluation begins anew
 		c.of.Memo.Put(c.key, cacheEntry[T]{}, 0)
@@ -119,10 +129,8 @@ func (c *cacheCursor[T]) get(series uint32) *T {
 	if c == nil {
 		return nil
 	}
-	if c.next == len(c.known) || c.known[c.next].series != series {
-		var found bool
-		c.next, found = slices.BinarySearchFunc(c.known, series, func(s cachedSeries[T], series uint32) int { return cmp.Compare(s.series, series) })
-		if !found {
+	if !c.isAt(series) {
+		if c.seek(series); !c.isAt(series) {
 			return nil
 		}
 	}
@@ -130,9 +138,30 @@ func (c *cacheCursor[T]) get(series uint32) *T {
 	return &c.known[c.next-1].value
 }
 
+func (c *cacheCursor[T]) isAt(series uint32) bool {
+	return c.next < len(c.known) && c.known[c.next].series == series
+}
+
+// seek moves to the first series from one on. It searches the next few before all.
+func (c *cacheCursor[T]) seek(series uint32) {
+	const near = 16
+	from, to := 0, len(c.known)
+	if c.next+near < to && c.known[c.next].series < series && series <= c.known[c.next+near].series {
+		from, to = c.next, c.next+near
+	}
+	for from < to {
+		if middle := (from + to) / 2; c.known[middle].series < series {
+			from = middle + 1
+		} else {
+			to = middle
+		}
+	}
+	c.next = from
+}
+
 // accepts reports whether add may be called.
 func (c *cacheCursor[T]) accepts() bool {
-	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes && c.cache.of.mayFill()
+	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes && c.cache.mayFill()
 }
 
 // add adds a value that points to some bytes.

@@ -11,22 +11,25 @@ import (
 	"github.com/quorate/quorate/internal/histograms"
 )
 
-// SourceOf returns the series of Prometheus' storage interface as a source. Their iterators are
+// EvaluationOf returns the evaluation of the series of Prometheus' storage interface. Their iterators are
 // ten times as slow as a storage's own Scanner.
-func SourceOf(set storage.SeriesSet, time Slice, plan *Plan) (*Source, error) {
+func EvaluationOf(set storage.SeriesSet, plan *Plan) (*Evaluation, error) {
 	all := &heldSeries{histograms: plan.TakesHistograms(), starts: plan.StartTimestamps}
-	s := &Source{time: time, scanner: func() (Scanner, error) { return &listScanner{heldSeries: all}, nil }}
+	e := &Evaluation{
+		Plan:     plan,
+		Scanner:  func() (Scanner, error) { return &listScanner{all, newGrouper(plan.Labels())}, nil },
+		Variants: func() (Namer, error) { return &listScanner{all, newGrouper(VariantLabels(), false)}, nil },
+	}
 	for set.Next() {
 		if len(all.series) == 0 && !all.histograms { // fail before another node has sent all series
 			if first := set.At().Iterator(nil).Next(); first != chunkenc.ValFloat && first != chunkenc.ValNone {
 				return nil, errHistograms
 			}
 		}
-		s.labels = appendLabels(s.labels, set.At().Labels())
-		s.series, s.ends = append(s.series, uint32(len(all.series))), append(s.ends, len(s.labels))
-		all.series = append(all.series, set.At())
+		e.Series = append(e.Series, uint32(len(all.series)))
+		all.series, all.labels = append(all.series, set.At()), append(all.labels, set.At().Labels())
 	}
-	return s, set.Err()
+	return e, set.Err()
 }
 
 func appendLabels(dst []byte, ls labels.Labels) []byte {
@@ -36,16 +39,32 @@ func appendLabels(dst []byte, ls labels.Labels) []byte {
 
 type heldSeries struct {
 	histograms, starts bool // are wanted
+	labels             []labels.Labels
 
 	mu     sync.Mutex // the series of a set are not safe for concurrent use
 	series []storage.Series
 	it     chunkenc.Iterator
 }
 
-// listScanner reads a heldSeries for a Joined, which knows the labels itself.
+// listScanner reads a heldSeries for one worker.
 type listScanner struct {
-	Scanner
 	*heldSeries
+	grouper
+}
+
+// AppendKey implements Namer.
+func (s *listScanner) AppendKey(key []byte, series uint32) ([]byte, error) {
+	return append(key, s.keyOf(s.labels[series])...), nil
+}
+
+// Labels implements Namer.
+func (s *listScanner) Labels(series uint32) (labels.Labels, error) {
+	return s.labelsOf(s.labels[series]), nil
+}
+
+// AppendLabels implements Scanner.
+func (s *listScanner) AppendLabels(dst []byte, series uint32) ([]byte, error) {
+	return appendLabels(dst, s.labels[series]), nil
 }
 
 // listedColumns are columns with memory for histograms.
@@ -64,6 +83,7 @@ func (s *listScanner) Scan(series []uint32, visit func(uint32, *Columns)) error 
 		if err := s.read(s.series[n], c); err != nil {
 			return err
 		}
+		c.Run++
 		visit(n, &c.Columns)
 	}
 	return nil

@@ -57,7 +57,7 @@ func (e *Evaluator) noteOverlap(step int) {
 func (e *Evaluator) startedRow(n int, times []int64, values []float64) (first int, row []float64, samples Samples) {
 	ws := &e.windows
 	e.row, samples = resized(e.row, len(ws.to)), ws.samples
-	setAll(e.row, Missing())
+	Fill(e.row, Missing())
 	samples.Windows += e.writeStarted(n, times, values)
 	for _, s := range ws.stretches {
 		if s.from = max(s.from, int32(n)); s.from < s.to {

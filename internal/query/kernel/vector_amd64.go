@@ -10,10 +10,10 @@ import "golang.org/x/sys/cpu"
 const lanes = 4
 
 // hasVectors reports whether the processor can run them. GODEBUG=cpu.avx2=off turns them off.
-func hasVectors() bool { return cpu.X86.HasAVX2 }
+func hasVectors() bool { return cpu.X86.HasAVX2 && cpu.X86.HasFMA }
 
 // vectorFactors is the loop of setFactors. The first window begins after start, and window is
-// below 2^52.
+// below 2^40. perSeconds is a whole number.
 //
 //go:noescape
 func vectorFactors(factors []float64, from, to []int32, times []int64, start, step, window int64, perSeconds float64) int
@@ -28,10 +28,25 @@ func vectorRates(row []float64, from, to []int32, values, factors []float64) int
 //go:noescape
 func vectorRising(values []float64) int
 
+// vectorOthers is countOthers.
+//
+//go:noescape
+func vectorOthers(values []float64, bits uint64) int
+
 // vectorSums is addRow. It stops before a sum that is not finite.
 //
 //go:noescape
 func vectorSums(row []float64, counts []uint32, sums, carries []float64) int
+
+// vectorMergeSums is Partial.mergeSums. It stops before a sum that is not finite.
+//
+//go:noescape
+func vectorMergeSums(more, counts []uint32, values, sums, theirCarries, carries []float64) int
+
+// vectorArithmetic is Operation.Combine for the operators from Add to Divide.
+//
+//go:noescape
+func vectorArithmetic(dst, left, right []float64, operator Operator) int
 
 // vectorCounts is Partial.addEach for Count and Group.
 //

@@ -1,3 +1,4 @@
+#include "go_asm.h"
 #include "textflag.h"
 
 // In all loops, AX is the position and CX the number of elements in whole vectors.
@@ -37,11 +38,19 @@
 	VPADDD    X3, X2, X2;           \
 	VCVTDQ2PD X2, Y2
 
-// SECONDS converts ms below 2^52. Y10 is 2^52, and Y11 is 1000.
+// DIVIDE divides y by a whole number below 2^40, three times as fast as VDIVPD. The product with the
+// reciprocal is corrected by its exact remainder (Markstein). That leaves an error of 2^-50 of the last
+// bit, and such a quotient is at least 2^-41 of it from where it would be rounded otherwise. It overwrites Y3.
+#define DIVIDE(y, divisor, reciprocal) \
+	VMULPD       reciprocal, y, Y3; \
+	VFNMADD231PD divisor, Y3, y;    \
+	VFMADD132PD  reciprocal, Y3, y
+
+// SECONDS converts ms below 2^52. Y10 is 2^52, Y11 is 1000, and Y9 its reciprocal.
 #define SECONDS(y) \
 	VPOR   Y10, y, y; \
 	VSUBPD Y10, y, y; \
-	VDIVPD Y11, y, y
+	DIVIDE(y, Y11, Y9)
 
 // COUNT adds 1 to counts[AX] in the lanes that the mask Y1 does not show as missing. X13 is all
 // ones. It overwrites X3.
@@ -52,7 +61,7 @@
 	VPADDD       (counts)(AX*4), X3, X3; \
 	VMOVDQU      X3, (counts)(AX*4)
 
-TEXT ·vectorFactors(SB), NOSPLIT, $96-136
+TEXT ·vectorFactors(SB), NOSPLIT, $160-136
 	MOVQ factors_base+0(FP), DI
 	MOVQ factors_len+8(FP), CX
 	MOVQ from_base+24(FP), R8
@@ -71,13 +80,19 @@ TEXT ·vectorFactors(SB), NOSPLIT, $96-136
 	VINSERTI128  $1, X0, Y7, Y7
 	VPADDQ       Y8, Y8, Y8
 	SPLAT(window+112(FP), X9, Y9)
+	VMOVDQU      Y9, 96(SP)
 	SPLAT($0x4330000000000000, X10, Y10) // 2^52
 	SPLAT($0x408f400000000000, X11, Y11) // 1000
 	SPLAT($0x3ff199999999999a, X12, Y12) // 1.1
 	SPLAT($0x3fe0000000000000, X13, Y13) // 0.5
 	VBROADCASTSD perSeconds+120(FP), Y14
+	VADDPD       Y13, Y13, Y0
+	VDIVPD       Y11, Y0, Y9
+	VDIVPD       Y14, Y0, Y0
+	VMOVUPD      Y0, 128(SP)
 
-	// The stack has the extents whose factors are in Y6. No window has zero gaps.
+	// The stack has the extents whose factors are in Y6, the window, and the reciprocal of perSeconds.
+	// No window has zero gaps.
 	VPXOR   Y6, Y6, Y6
 	VMOVDQU Y6, 64(SP)
 	XORL    AX, AX
@@ -101,7 +116,8 @@ loop:
 	VMOVDQU Y1, 32(SP)
 	VMOVDQU Y2, 64(SP)
 
-	VPSUBQ    Y0, Y9, Y4
+	VMOVDQU   96(SP), Y4
+	VPSUBQ    Y0, Y4, Y4
 	VPSUBQ    Y1, Y4, Y4           // toEnd
 	SECONDS(Y1)
 	SECONDS(Y0)
@@ -116,7 +132,7 @@ loop:
 	VADDPD    Y0, Y1, Y6
 	VADDPD    Y4, Y6, Y6
 	VDIVPD    Y1, Y6, Y6
-	VDIVPD    Y14, Y6, Y6
+	DIVIDE(Y6, Y14, 128(SP))
 
 store:
 	VMOVUPD Y6, (DI)(AX*8)
@@ -195,6 +211,29 @@ done:
 	MOVQ AX, ret+24(FP)
 	RET
 
+TEXT ·vectorOthers(SB), NOSPLIT, $0-40
+	MOVQ         values_base+0(FP), SI
+	MOVQ         values_len+8(FP), CX
+	VPBROADCASTQ bits+24(FP), Y2
+	XORL         AX, AX
+	ANDQ         $-8, CX
+	JZ           done
+
+loop:
+	VPCMPEQQ (SI)(AX*8), Y2, Y0
+	VPCMPEQQ 32(SI)(AX*8), Y2, Y1
+	VPOR     Y1, Y0, Y0
+	VPTEST   Y0, Y0
+	JNZ      done
+	ADDQ     $8, AX
+	CMPQ     AX, CX
+	JB       loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+32(FP)
+	RET
+
 TEXT ·vectorSums(SB), NOSPLIT, $0-104
 	MOVQ     row_base+0(FP), SI
 	MOVQ     row_len+8(FP), CX
@@ -240,6 +279,102 @@ loop:
 done:
 	VZEROUPPER
 	MOVQ AX, ret+96(FP)
+	RET
+
+TEXT ·vectorMergeSums(SB), NOSPLIT, $0-152
+	MOVQ  more_base+0(FP), R8
+	MOVQ  more_len+8(FP), CX
+	MOVQ  counts_base+24(FP), R9
+	MOVQ  values_base+48(FP), SI
+	MOVQ  sums_base+72(FP), DI
+	MOVQ  theirCarries_base+96(FP), BX
+	MOVQ  carries_base+120(FP), DX
+	VPXOR Y14, Y14, Y14
+	XORL  AX, AX
+	ANDQ  $-4, CX
+	JZ    done
+
+loop:
+	VMOVUPD (SI)(AX*8), Y0
+	VMOVUPD (DI)(AX*8), Y2
+
+	// twoSum
+	VADDPD  Y0, Y2, Y4            // sum
+	VSUBPD  Y2, Y4, Y5            // ofB
+	VSUBPD  Y5, Y4, Y6
+	VSUBPD  Y6, Y2, Y6
+	VSUBPD  Y5, Y0, Y5
+	VADDPD  Y5, Y6, Y5            // lost
+	VCMPPD  UNORDERED, Y5, Y5, Y6
+	VTESTPD Y6, Y6
+	JNZ     done
+
+	VMOVUPD   (DX)(AX*8), Y7
+	VMOVUPD   (BX)(AX*8), Y8
+	VADDPD    Y5, Y7, Y5
+	VADDPD    Y8, Y5, Y5
+	VPMOVZXDQ (R9)(AX*4), Y6
+	VPCMPEQQ  Y14, Y6, Y6        // the first sum is copied
+	VBLENDVPD Y6, Y0, Y4, Y4
+	VBLENDVPD Y6, Y8, Y5, Y5
+	VPMOVZXDQ (R8)(AX*4), Y6
+	VPCMPEQQ  Y14, Y6, Y6        // there is nothing to add
+	VBLENDVPD Y6, Y2, Y4, Y4
+	VBLENDVPD Y6, Y7, Y5, Y5
+	VMOVUPD   Y4, (DI)(AX*8)
+	VMOVUPD   Y5, (DX)(AX*8)
+	VMOVDQU   (R8)(AX*4), X3
+	VPADDD    (R9)(AX*4), X3, X3
+	VMOVDQU   X3, (R9)(AX*4)
+	ADDQ      $4, AX
+	CMPQ      AX, CX
+	JB        loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+144(FP)
+	RET
+
+// ARITHMETIC is the loop of one operator. Y12 is Missing, which a step gets if either operand is.
+#define ARITHMETIC(instruction, loop) \
+loop:                              \
+	VMOVUPD     (SI)(AX*8), Y0;    \
+	VMOVUPD     (DX)(AX*8), Y1;    \
+	VPCMPEQQ    Y12, Y0, Y2;       \
+	VPCMPEQQ    Y12, Y1, Y3;       \
+	VPOR        Y3, Y2, Y2;        \
+	instruction Y1, Y0, Y0;        \
+	VBLENDVPD   Y2, Y12, Y0, Y0;   \
+	VMOVUPD     Y0, (DI)(AX*8);    \
+	ADDQ        $4, AX;            \
+	CMPQ        AX, CX;            \
+	JB          loop;              \
+	JMP         done
+
+TEXT ·vectorArithmetic(SB), NOSPLIT, $0-88
+	MOVQ    dst_base+0(FP), DI
+	MOVQ    dst_len+8(FP), CX
+	MOVQ    left_base+24(FP), SI
+	MOVQ    right_base+48(FP), DX
+	MOVBLZX operator+72(FP), BX
+	SPLAT(STALE, X12, Y12)
+	XORL    AX, AX
+	ANDQ    $-4, CX
+	JZ      done
+	CMPL    BX, $const_Subtract
+	JEQ     subtract
+	CMPL    BX, $const_Multiply
+	JEQ     multiply
+	CMPL    BX, $const_Divide
+	JEQ     divide
+	ARITHMETIC(VADDPD, add)
+	ARITHMETIC(VSUBPD, subtract)
+	ARITHMETIC(VMULPD, multiply)
+	ARITHMETIC(VDIVPD, divide)
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+80(FP)
 	RET
 
 TEXT ·vectorCounts(SB), NOSPLIT, $0-56

@@ -31,3 +31,9 @@ func vectorEnough(_, _ []int32, _ int32, _ *int64) int { return 0 }
 func vectorIncreases(_, _, _ []float64, _ float64) int { return 0 }
 
 func vectorBuckets(_, _, _ []float64) int { return 0 }
+
+func vectorOthers([]float64, uint64) int { return 0 }
+
+func vectorMergeSums(_, _ []uint32, _, _, _, _ []float64) int { return 0 }
+
+func vectorArithmetic(_, _, _ []float64, _ Operator) int { return 0 }

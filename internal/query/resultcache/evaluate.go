@@ -1,10 +1,12 @@
 package resultcache
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -30,15 +32,36 @@ var (
 	_ View = (*tsdbshard.SealedView)(nil)
 )
 
-// Evaluation is the evaluation of a plan over a view.
+// Evaluation is the evaluation of a plan over one view, or over several together.
 type Evaluation struct {
 	Tenant quorate.TenantID
-	View   View
-	Plan   *kernel.Plan
+	Views  []View
+	// Scope names all else that the result depends on, such as the time that each view shows.
+	Scope []byte
+	Plan  *kernel.Plan
 	// Room limits the result.
 	Room kernel.Room
 	// Run evaluates some steps of the plan. Its results must not be changed later.
-	Run func(*kernel.Plan) (*kernel.Result, error)
+	Run func(*kernel.Plan, kernel.Room) (*kernel.Result, error)
+}
+
+// state returns that of each view.
+func (e *Evaluation) state() []tsdbshard.SampleState {
+	all := make([]tsdbshard.SampleState, len(e.Views))
+	for i, v := range e.Views {
+		all[i] = v.SampleState(e.Tenant)
+	}
+	return all
+}
+
+// changedSince lists the time ranges in which the samples of any view may differ from those of
+// another state, by their starts.
+func (e *Evaluation) changedSince(state []tsdbshard.SampleState) (all []quorate.TimeRange) {
+	for i, v := range e.Views {
+		all = append(all, v.ChangedSince(e.Tenant, state[i])...)
+	}
+	slices.SortFunc(all, func(a, b quorate.TimeRange) int { return cmp.Compare(a.Start, b.Start) })
+	return all
 }
 
 // leastKept is the minimum share of cached steps. Below it, all steps are evaluated
@@ -49,9 +72,10 @@ const leastKept = 0.25
 func (c *Cache) evaluateSteps(ctx context.Context, e Evaluation) (*kernel.Result, error) {
 	asked := stepsOf(e.Plan)
 	if asked.count() < 2 {
-		return e.Run(e.Plan)
+		return e.Run(e.Plan, e.Room)
 	}
-	key := keyOf(e.View.Set(), e.Plan)
+	e.Room.Buffers = nil // the result outlives its query
+	key := e.key()
 	known := c.get(e.Tenant, key).in(&e, asked)
 	c.metrics.count(known.both(asked).count(), asked.count())
 	var result *kernel.Result
@@ -76,7 +100,7 @@ func (c *Cache) evaluateSteps(ctx context.Context, e Evaluation) (*kernel.Result
 // is immutable.
 type extent struct {
 	steps
-	state tsdbshard.SampleState
+	state []tsdbshard.SampleState // of each view
 	// widest is the maximum number of steps that a query has asked for.
 	widest int64
 	result *kernel.Result
@@ -92,12 +116,12 @@ func hidden(p *kernel.Plan) quorate.TimeRange {
 
 // in returns the part of the extent that is valid in a view. It may have no steps.
 func (x *extent) in(e *Evaluation, asked steps) *extent {
-	now := &extent{state: e.View.SampleState(e.Tenant), widest: int64(asked.count()), result: new(kernel.Result)}
+	now := &extent{state: e.state(), widest: int64(asked.count()), result: new(kernel.Result)}
 	if x == nil {
 		return now
 	}
 	now.widest = max(now.widest, x.widest)
-	changed := append([]quorate.TimeRange{hidden(e.Plan)}, e.View.ChangedSince(e.Tenant, x.state)...)
+	changed := append([]quorate.TimeRange{hidden(e.Plan)}, e.changedSince(x.state)...)
 	same := x.unchanged(e.Plan, asked, changed)
 	// An extension would inherit mixed variants, long after the odd series has left its range.
 	if same.both(asked) != asked && kernel.MayCollide([]*kernel.Result{x.result}) {
@@ -127,7 +151,7 @@ func (x *extent) extended(ctx context.Context, e *Evaluation, asked steps) (*ext
 		if m.count() == 0 {
 			continue
 		}
-		part, err := e.Run(e.Plan.Part(int(m.first-asked.first), int(m.end-asked.first)))
+		part, err := e.Run(e.Plan.Part(int(m.first-asked.first), int(m.end-asked.first)), e.Room)
 		if err != nil {
 			return nil, err
 		}
@@ -156,20 +180,30 @@ func (x *extent) part(of steps) *kernel.Result {
 	return x.result.Part(int(of.first-x.first), int(of.end-x.first))
 }
 
-// keyOf returns a key for a set and all of a plan except the requested range of steps.
-func keyOf(set quorate.ReplicaSetID, p *kernel.Plan) string {
+// appendViews appends the sets and the scope to a key.
+func (e *Evaluation) appendViews(key []byte) []byte {
+	key = binary.AppendUvarint(key, uint64(len(e.Views)))
+	for _, v := range e.Views {
+		key = binary.AppendUvarint(key, uint64(v.Set()))
+	}
+	return cursor.AppendBytes(key, e.Scope)
+}
+
+// key returns a key for the sets and all of the plan except the requested range of steps.
+func (e *Evaluation) key() string {
+	p := e.Plan
 	phase := p.Start - numberOf(p.Start, p.Step)*p.Step
-	b := fmt.Appendf(make([]byte, 0, usualKeyBytes), "%v %d %d %d %d %d %t %t %v %d %t %q %d %t %v ",
-		set, phase, p.Step, p.Window, p.Offset, p.Function, p.StartTimestamps, p.Bucketless, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations)
-	return string(appendMatchers(b, p.Matchers))
+	b := fmt.Appendf(make([]byte, 0, usualKeyBytes), "steps %d %d %d %d %d %t %t %v %d %t %q %d %t %v ",
+		phase, p.Step, p.Window, p.Offset, p.Function, p.StartTimestamps, p.Bucketless, p.Parameter, p.Aggregation, p.Without, p.Grouping, p.Top, p.Bottom, p.Operations)
+	return string(e.appendViews(AppendMatchers(b, p.Matchers)))
 }
 
 // usualKeyBytes is the size of the buffer on the stack in which a key is built.
 const usualKeyBytes = 256
 
-// appendMatchers appends matchers to a key. Printing them took 5 % of a cached query over many
+// AppendMatchers appends matchers to a key. Printing them took 5 % of a cached query over many
 // sets (BenchmarkKeptSeries in package reader).
-func appendMatchers(key []byte, matchers []*labels.Matcher) []byte {
+func AppendMatchers(key []byte, matchers []*labels.Matcher) []byte {
 	key = binary.AppendUvarint(key, uint64(len(matchers)))
 	for _, m := range matchers {
 		key = cursor.AppendBytes(cursor.AppendBytes(append(key, byte(m.Type)), m.Name), m.Value)

@@ -19,7 +19,7 @@ const mostSlices = 64
 func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, error) {
 	whole, run := e.Plan, e.Run
 	if !c.IsUsed(ctx) || whole.Function == kernel.Listed {
-		return run(whole)
+		return run(whole, e.Room)
 	}
 	key, states := c.statesOf(&e)
 	missing, steps := whole.Slices, *whole
@@ -27,10 +27,10 @@ func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, err
 		missing = nil
 	}
 	steps.Slices, e.Plan = nil, &steps
-	e.Run = func(part *kernel.Plan) (*kernel.Result, error) { // the first run finds the states, too
+	e.Run = func(part *kernel.Plan, room kernel.Room) (*kernel.Result, error) { // the first run finds the states, too
 		both := *part
 		both.Slices = missing
-		result, err := run(&both)
+		result, err := run(&both, room)
 		if err == nil && len(missing) > 0 {
 			states, result.States, missing = result.States, nil, nil
 			c.keepStates(&e, key, states)
@@ -42,7 +42,7 @@ func (c *Cache) Evaluate(ctx context.Context, e Evaluation) (*kernel.Result, err
 		result, err = c.evaluateSteps(ctx, e)
 	}
 	if err == nil && len(missing) > 0 {
-		_, err = e.Run(steps.Part(0, 0))
+		_, err = e.Run(steps.Part(0, 0), e.Room)
 	}
 	if err != nil {
 		return nil, err
@@ -58,14 +58,14 @@ func (c *Cache) statesOf(e *Evaluation) (key string, _ []kernel.States) {
 	if !p.Long || len(p.Slices) == 0 || len(p.Slices) > mostSlices {
 		return "", nil
 	}
-	b := fmt.Appendf(make([]byte, 0, usualKeyBytes), "states %v %d %t %t ", e.View.Set(), p.Function, p.StartTimestamps, p.SumsResets())
-	b = appendMatchers(b, p.Matchers)
+	b := fmt.Appendf(make([]byte, 0, usualKeyBytes), "states %d %t %t ", p.Function, p.StartTimestamps, p.SumsResets())
+	b = e.appendViews(AppendMatchers(b, p.Matchers))
 	for _, s := range p.Slices {
 		b = binary.AppendVarint(binary.AppendVarint(b, s.After), s.UpTo)
 	}
 	key = string(b)
 	x := c.get(e.Tenant, key)
-	if x == nil || slices.ContainsFunc(e.View.ChangedSince(e.Tenant, x.state), func(r quorate.TimeRange) bool {
+	if x == nil || slices.ContainsFunc(e.changedSince(x.state), func(r quorate.TimeRange) bool {
 		return r.Start <= p.Slices[len(p.Slices)-1].UpTo && r.End > p.Slices[0].After
 	}) {
 		c.metrics.states.WithLabelValues("samples").Inc()
@@ -83,5 +83,5 @@ func (c *Cache) keepStates(e *Evaluation, key string, states []kernel.States) {
 	for i := range states {
 		kept[i] = slices.Clone(states[i]) // without their spare capacity
 	}
-	c.put(e.Tenant, key, &extent{steps: steps{0, 1}, state: e.View.SampleState(e.Tenant), result: &kernel.Result{States: kept}})
+	c.put(e.Tenant, key, &extent{steps: steps{0, 1}, state: e.state(), result: &kernel.Result{States: kept}})
 }

@@ -22,6 +22,8 @@ type Pool struct {
 	evaluating atomic.Int64
 	fills      atomic.Int64 // see CacheFill
 	yielded    atomic.Int64 // ns that jobs have waited for a worker
+	lentSlabs  atomic.Int64 // see Buffers
+	maxSlabs   int64
 }
 
 const (
@@ -35,7 +37,7 @@ const (
 
 // New returns a pool of n workers, one for each core that queries may use.
 func New(n int) *Pool {
-	p := &Pool{always: make(chan struct{}, max(n-1, 1)), made: time.Now()}
+	p := &Pool{always: make(chan struct{}, max(n-1, 1)), made: time.Now(), maxSlabs: int64(n) * bufferBytesPerWorker / slabBytes}
 	if n > 1 {
 		p.spare = make(chan struct{}, 1)
 	}
@@ -106,7 +108,10 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 	}
 	var others sync.WaitGroup
 	for range min(n, p.size()) - 1 {
-		others.Go(join)
+		others.Go(func() {
+			GrowStack()
+			join()
+		})
 	}
 	join() // the caller works too, which saves a wake-up
 	others.Wait()

@@ -1,0 +1,80 @@
+package kernel
+
+import (
+	"encoding/binary"
+	"math/bits"
+)
+
+// Hash identifies some labels. Its first half must be well mixed.
+type Hash [2]uint64
+
+func (h *Hash) add(other Hash) { h[0], h[1] = h[0]+other[0], h[1]+other[1] }
+
+func (h Hash) appendTo(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, h[0]), h[1])
+}
+
+// Numbering numbers hashes from 0, in the order of their appearance. It is a table with linear
+// probing, about four times as fast as a map, which would hash them again. The zero value is empty.
+type Numbering struct {
+	hashes []Hash   // by number
+	slots  []uint32 // numbers plus 1; at most half are used
+}
+
+// NewNumbering returns a numbering with memory for n hashes.
+func NewNumbering(n int) Numbering {
+	return Numbering{hashes: make([]Hash, 0, n), slots: make([]uint32, 2<<bits.Len(uint(n)))}
+}
+
+// Len returns how many hashes have a number.
+func (t *Numbering) Len() int { return len(t.hashes) }
+
+// Hashes returns them by their numbers.
+func (t *Numbering) Hashes() []Hash { return t.hashes }
+
+// slotOf returns the slot of a hash, or the free one in which it belongs.
+func (t *Numbering) slotOf(h Hash) *uint32 {
+	for at := h[0]; ; at++ {
+		slot := &t.slots[at&uint64(len(t.slots)-1)]
+		if *slot == 0 || t.hashes[*slot-1] == h {
+			return slot
+		}
+	}
+}
+
+// Find returns the number of a hash, if it has one.
+func (t *Numbering) Find(h Hash) (number int, found bool) {
+	if len(t.hashes) == 0 {
+		return 0, false
+	}
+	n := *t.slotOf(h)
+	return int(n) - 1, n > 0
+}
+
+// Add returns the number of a hash, and whether it had one before.
+func (t *Numbering) Add(h Hash) (number int, known bool) {
+	if 2*len(t.hashes) >= len(t.slots) {
+		t.grow()
+	}
+	slot := t.slotOf(h)
+	if known = *slot != 0; !known {
+		t.hashes = append(grown(t.hashes, 1), h)
+		*slot = uint32(len(t.hashes))
+	}
+	return int(*slot) - 1, known
+}
+
+func (t *Numbering) grow() {
+	t.slots = make([]uint32, max(4*len(t.slots), 64))
+	for i, h := range t.hashes {
+		*t.slotOf(h) = uint32(i + 1)
+	}
+}
+
+// reset forgets all hashes, and keeps the memory.
+func (t *Numbering) reset() {
+	if len(t.hashes) > 0 {
+		t.hashes = t.hashes[:0]
+		clear(t.slots)
+	}
+}
