@@ -24,6 +24,7 @@ type columnReader struct {
 
 	columns kernel.Columns
 	sorted  kernel.Columns // the same in order of time, if the parts overlap
+	steady  steadyReader
 	decoder chunk.ColumnDecoder
 	sources []timeSource // of the columns' times
 	added   int          // the number of chunks of this series so far
@@ -58,6 +59,9 @@ func (r *columnReader) read(parts []part) (_ *kernel.Columns, err error) {
 	case overlapping(parts):
 		return r.merge(parts)
 	default:
+		if c := r.steady.ofParts(parts); c != nil {
+			return c, nil
+		}
 		err = r.addParts(parts)
 	}
 	if err != nil {

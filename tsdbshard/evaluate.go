@@ -121,6 +121,9 @@ func (s *scanner) read(live *image, chain int) (_ *kernel.Columns, err error) {
 		}
 		return r.read(s.parts)
 	}
+	if c := r.steady.ofLive(s.parts, v.liveChunks, records, &live.row); c != nil {
+		return c, nil
+	}
 	r.begin()
 	err = r.addParts(s.parts)
 	for i := len(records) - 1; i >= 0 && err == nil; i-- {

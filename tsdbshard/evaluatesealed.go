@@ -76,7 +76,8 @@ type sealedScanner struct {
 	gone      tombstoneList
 	summaries *block.CanonicalTenant // nil if they are not read
 	run       int                    // of the last columns
-	buffered  bool                   // the reader uses the buffer of a scanSpace
+	steady    steadyRule
+	buffered  bool // the reader uses the buffer of a scanSpace
 
 	stretches *block.CanonicalTenant // nil if the summaries of histograms are not read
 	confined  *kernel.Slice
@@ -120,6 +121,7 @@ func (s *sealedScanner) begin(refs []uint32) *scanSpace {
 	columns.mint, columns.maxt = s.plan.Range()
 	columns.plan, columns.columns.Run = s.plan, s.run+1
 	columns.starts = s.plan.StartTimestamps
+	columns.steady.steadyRule, columns.steady.dense = s.steady, [len(columns.steady.dense)][]byte{}
 	if s.plan.Long || len(refs) >= manySeries {
 		space.page.Overflow, s.buffered = !s.plan.Long, true
 		s.UseBuffer(&space.page)

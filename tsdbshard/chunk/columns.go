@@ -42,3 +42,14 @@ func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 	}
 	return dst, checkAscending(dst[from:], c.MinTime, c.MaxTime)
 }
+
+// MayBeConstant reports whether all values of a column may be equal, apart from rare ones such as stale markers.
+func MayBeConstant(values []byte) bool {
+	return len(values) > 0 && (shape(values[0]&shapeMask) == constant || values[0]>>headShift == headNone)
+}
+
+// GapsAtMost reports whether the head of a Floats chunk shows that no sample is more than some ms after the one before.
+func (c *Chunk) GapsAtMost(ms int64) bool {
+	var p plainColumn
+	return p.read(c.Times, c.Rows) && p.ascends() && (p.base+1<<p.width-1)*p.factor <= ms
+}

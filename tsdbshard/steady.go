@@ -1,0 +1,138 @@
+package tsdbshard
+
+import (
+	"bytes"
+
+	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+// steadyReader finds out from the heads of its chunks whether a series is steady; see kernel.Steady. It
+// gives up at the first chunk that is not, so other series cost it one look.
+type steadyReader struct {
+	steadyRule
+	columns kernel.Columns // with the result, and scratch space
+	decoder chunk.ColumnDecoder
+	// dense are columns of times that were decoded, and had no gap. Many series share them.
+	dense [16][]byte
+}
+
+// steadyRule says which series a plan takes as steady. The zero value allows none.
+type steadyRule struct{ window, mint, maxt int64 }
+
+func (r *steadyReader) begin(first []byte) (mayBe bool) {
+	r.columns.Steady = kernel.Steady{}
+	return r.window > 0 && (first == nil || chunk.MayBeConstant(first))
+}
+
+// end returns the columns of a series whose samples were all added, or nil if the rule does not allow them.
+func (r *steadyReader) end() *kernel.Columns {
+	c := &r.columns
+	if c.Times, c.Values = c.Times[:0], c.Values[:0]; !c.Steady.Within(r.mint, r.maxt) {
+		return nil
+	}
+	return c
+}
+
+// ofParts returns the columns of a steady series, or nil. The parts are floats in order of time.
+func (r *steadyReader) ofParts(parts []part) *kernel.Columns {
+	if len(parts) == 0 || !r.begin(parts[0].Values) || !r.addParts(parts) {
+		return nil
+	}
+	return r.end()
+}
+
+// ofLive is ofParts for parts that the records and the tail of the live memcache follow.
+func (r *steadyReader) ofLive(parts []part, blocks [][]byte, records []floatRecord, row *memRow) *kernel.Columns {
+	var first []byte
+	if len(records) > 0 {
+		first = records[0].values.bytes(blocks)
+	}
+	if !r.begin(first) || !r.addParts(parts) {
+		return nil
+	}
+	for i := len(records) - 1; i >= 0; i-- {
+		c := chunk.Chunk{Values: records[i].values.bytes(blocks)}
+		if c.Times, _ = cutBytes(readSpan(records[i].times.from(blocks), &c)); !r.addChunk(&c) {
+			return nil
+		}
+	}
+	if row.rows > 0 && !r.addTail(row.tailIn(blocks)) {
+		return nil
+	}
+	return r.end()
+}
+
+func (r *steadyReader) addParts(parts []part) (steady bool) {
+	steady = true
+	for i := 0; i < len(parts) && steady; i++ {
+		if p := &parts[i]; p.tail.rows > 0 {
+			steady = r.addTail(p.tail)
+		} else {
+			steady = r.addChunk(&p.Chunk)
+		}
+	}
+	return steady
+}
+
+// addChunk leaves damaged columns to the usual way, which reports them.
+func (r *steadyReader) addChunk(c *chunk.Chunk) (steady bool) {
+	if !chunk.MayBeConstant(c.Values) {
+		return false
+	}
+	if v, ok := c.Constant(); ok {
+		return r.isDense(c) && r.columns.Steady.Add(c.MinTime, c.MaxTime, v, r.window)
+	}
+	times, timesErr := c.AppendTimes(r.columns.Times[:0])
+	values, valuesErr := r.decoder.AppendColumn(r.columns.Values[:0], c.Values, c.Rows)
+	r.columns.Times, r.columns.Values = times, values
+	return timesErr == nil && valuesErr == nil && r.addSamples(times, values)
+}
+
+// isDense reports whether the samples of a chunk are at most a window apart.
+func (r *steadyReader) isDense(c *chunk.Chunk) bool {
+	if c.MaxTime-c.MinTime <= r.window || c.GapsAtMost(r.window) {
+		return true
+	}
+	known := &r.dense[uint64(c.MinTime)*0x9e3779b97f4a7c15>>60]
+	if len(c.Times) > 0 && bytes.Equal(*known, c.Times) {
+		return true
+	}
+	times, err := c.AppendTimes(r.columns.Times[:0])
+	if r.columns.Times = times; err != nil {
+		return false
+	}
+	for i := 1; i < len(times); i++ {
+		if times[i]-times[i-1] > r.window {
+			return false
+		}
+	}
+	*known = c.Times
+	return true
+}
+
+func (r *steadyReader) addTail(t tail) (steady bool) {
+	var times, starts [tailRows]int64
+	var values [tailRows]float64
+	t.decode(times[:t.rows], values[:], &starts)
+	return r.addSamples(times[:t.rows], values[:])
+}
+
+func (r *steadyReader) addSamples(times []int64, values []float64) (steady bool) {
+	for i, t := range times {
+		if !r.columns.Steady.Add(t, t, values[i], r.window) {
+			return false
+		}
+	}
+	return true
+}
+
+// AllowSteady implements kernel.SteadyScanner.
+func (s *scanner) AllowSteady(mint, maxt int64) {
+	s.columns.steady.steadyRule = steadyRule{s.columns.plan.Window, mint, maxt}
+}
+
+// AllowSteady implements kernel.SteadyScanner.
+func (s *sealedScanner) AllowSteady(mint, maxt int64) {
+	s.steady = steadyRule{s.plan.Window, mint, maxt}
+}
