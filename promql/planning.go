@@ -38,7 +38,7 @@ type planning struct {
 	ctx       context.Context //nolint:containedctx // of Exec, because upstream opens its querier without a context
 	tree      *plan.Plan      // nil unless it has run
 	answer    *plan.Result
-	points    pointArena // of the answer to a range selector
+	points    pointArena // of the answer
 }
 
 // Querier runs the plan. It returns a querier if the engine must evaluate the query.
@@ -76,7 +76,7 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 	}
 	tree := plan.New(plan.Query{
 		Statement: p.statement, SubqueryStep: p.engine.config.SubqueryStep, Source: source, Partition: partition,
-		Take: p.share.takeBytes, MaxValues: p.maxValues, StartTimestamps: p.starts,
+		Take: p.share.takeBytes, MaxValues: p.maxValues, StartTimestamps: p.starts, Points: p.points.lend,
 		ReadRange: func(ctx context.Context, matchers []*labels.Matcher) (*plan.Result, error) {
 			return p.readRange(ctx, q, matchers)
 		},

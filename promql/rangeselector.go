@@ -116,6 +116,12 @@ func (a *pointArena) take() (points []upstream.FPoint) {
 	return points
 }
 
+// lend returns the memory of a whole series.
+func (a *pointArena) lend(n int) []upstream.FPoint {
+	a.open = a.grow(n)[:n]
+	return a.take()
+}
+
 // release ends the use of all points.
 func (a *pointArena) release() {
 	for _, slab := range a.slabs {

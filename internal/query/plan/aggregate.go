@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"iter"
 	"math"
 	"slices"
 
@@ -63,6 +64,46 @@ func column(dst []float64, rows []row, alive []int, step int) []float64 {
 	return dst
 }
 
+// columns has the values of some rows at a few steps: those that are in one line of the processor's cache.
+type columns [8][]float64
+
+// of yields the values that some rows have at each step. They are valid until the next.
+func (c *columns) of(rows []row, alive []int, steps span) iter.Seq2[int, []float64] {
+	return func(yield func(int, []float64) bool) {
+		for first := steps.first; first < steps.end; first += len(c) {
+			some := steps.both(span{first, first + len(c)})
+			c.read(rows, alive, some)
+			for i, values := range c[:some.count()] {
+				if !yield(first+i, values) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (c *columns) read(rows []row, alive []int, steps span) {
+	var lengths [len(c)]int
+	for i := range c[:steps.count()] {
+		c[i] = slices.Grow(c[i][:0], len(alive))[:len(alive)]
+	}
+	for _, n := range alive {
+		life := lifeOf(&rows[n]).both(steps)
+		if life.count() == 0 {
+			continue
+		}
+		for i, v := range valuesIn(&rows[n], life) {
+			if at := life.first - steps.first + i; !kernel.IsMissing(v) {
+				c[at][lengths[at]] = v
+				lengths[at]++
+			}
+		}
+	}
+	for i, n := range lengths {
+		c[i] = c[i][:n]
+	}
+}
+
 // spread is stddev, stdvar or quantile. It takes all values of a step at once.
 type spread struct {
 	op parser.ItemType
@@ -82,19 +123,19 @@ func (a spread) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error
 		return nil, err
 	}
 	type scratch struct {
-		values    []float64
+		columns   columns
 		quantiles kernel.Quantiles
 	}
 	return reduce(ctx, t, groups.members, a.by, func(s *scratch, at tile, alive []int, out []float64) error {
-		for i := range out {
-			switch s.values = column(s.values[:0], groups.members[at.group], alive, at.first+i); {
-			case len(s.values) == 0:
+		for step, values := range s.columns.of(groups.members[at.group], alive, at.span) {
+			switch v := &out[step-at.first]; {
+			case len(values) == 0:
 			case a.op == parser.QUANTILE:
-				out[i] = s.quantiles.Of(in[0][0].Values[at.first+i], s.values)
+				*v = s.quantiles.Of(in[0][0].Values[step], values)
 			case a.op == parser.STDDEV:
-				out[i] = math.Sqrt(variance(s.values))
+				*v = math.Sqrt(variance(values))
 			default:
-				out[i] = variance(s.values)
+				*v = variance(values)
 			}
 		}
 		return nil

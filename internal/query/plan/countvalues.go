@@ -51,7 +51,7 @@ func (c valueCount) appendCounts(ctx context.Context, t *task, dst, rows []row) 
 		if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*life.count())); err != nil {
 			return nil, err
 		}
-		counts[n] = newRow(counts[n].Labels, life)
+		counts[n] = t.newRow(counts[n].Labels, life)
 	}
 	for bits, run := range runsOf(ctx, rows) {
 		values := valuesIn(&counts[numbers[bits]], run)

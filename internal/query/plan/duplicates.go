@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"slices"
 	"sync"
+
+	"github.com/quorate/quorate/internal/query/kernel"
 )
 
 // Two series with equal labels are an error only at a step at which both have a value. Series whose
@@ -25,7 +26,13 @@ func duplicatesAt(step int) error {
 // firstOverlap returns the first step at which two rows of a group have a value, or never. Unless
 // counts is nil, it says which steps matter.
 func firstOverlap(ctx context.Context, t *task, groups [][]row, counts *presence) (int, error) {
-	groups = slices.DeleteFunc(slices.Clone(groups), func(rows []row) bool { return len(rows) < 2 })
+	var several [][]row
+	for _, rows := range groups {
+		if len(rows) > 1 {
+			several = append(several, rows)
+		}
+	}
+	groups = several
 	var mu sync.Mutex // guards first
 	first := never
 	err := eachTile(ctx, t, groups, func(taken *[widestTile]bool, at tile, alive []int) error {
@@ -64,11 +71,13 @@ func sameLabels(rows []row) [][]row {
 }
 
 func allDiffer(keys []uint64) bool {
-	seen := make(map[uint64]struct{}, len(keys))
+	seen := kernel.NewNumbering(len(keys))
 	for _, key := range keys {
-		seen[key] = struct{}{}
+		if _, known := seen.Add(kernel.Hash{key}); known {
+			return false
+		}
 	}
-	return len(seen) == len(keys)
+	return true
 }
 
 // distinct merges rows with equal labels. known is the first step with other duplicates, or never:
@@ -98,9 +107,13 @@ func merged(t *task, rows []row) (row, error) {
 	if err := t.reserve(valueBytes * life.count()); err != nil {
 		return row{}, err
 	}
-	out := newRow(rows[0].Labels, life)
+	out := t.newRow(rows[0].Labels, life)
 	for i := range rows {
 		r := &rows[i]
+		if isGapless(r.Values) {
+			copy(valuesIn(&out, lifeOf(r)), r.Values)
+			continue
+		}
 		for j, v := range r.Values {
 			if step := r.First + j; has(r, step) {
 				put(&out, step, v, histogramAt(r, step))

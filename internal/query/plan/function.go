@@ -3,7 +3,6 @@ package plan
 import (
 	"context"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -60,10 +59,11 @@ func (f function) evaluate(ctx context.Context, t *task, in [][]row) ([]row, err
 	plain, withParameters := valueFunctions[string(f)], parameterFunctions[string(f)]
 	out, err := mapRows(ctx, t, in[0], func(_ *noScratch, i int) (row, error) {
 		r := &in[0][i]
-		values := slices.Clone(r.Values)
-		for j, v := range values {
+		values := t.floats(len(r.Values))
+		for j, v := range r.Values {
 			switch {
 			case kernel.IsMissing(v):
+				values[j] = v
 			case plain != nil:
 				values[j] = plain(v)
 			default:
@@ -92,7 +92,7 @@ func (stepTime) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error
 // stepTimes replaces each value and histogram by the time of its step, in seconds.
 func stepTimes(ctx context.Context, t *task, rows []row) ([]row, error) {
 	return mapRows(ctx, t, rows, func(_ *noScratch, i int) (row, error) {
-		out := newRow(rows[i].Labels, lifeOf(&rows[i]))
+		out := t.newRow(rows[i].Labels, lifeOf(&rows[i]))
 		for j := range out.Values {
 			if has(&rows[i], out.First+j) {
 				out.Values[j] = float64(t.timeOf(out.First+j)) / 1000

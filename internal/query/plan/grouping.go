@@ -85,22 +85,28 @@ func (g grouping) divide(ctx context.Context, t *task, rows []row) (groups[row],
 // groups are things with equal keys. Groups and their members are in the order of their appearance.
 type groups[T any] struct {
 	members [][]T
-	numbers map[uint64]int // by key
+	numbers kernel.Numbering // of their keys
 }
 
+// find returns the position of the group with a key.
+func (g *groups[T]) find(key uint64) (group int, found bool) { return g.numbers.Find(kernel.Hash{key}) }
+
+// groupsOf returns the groups of all. Callers may reorder their members, but must not change a single one.
 func groupsOf[T any](all []T, keys []uint64) groups[T] {
-	g := groups[T]{numbers: make(map[uint64]int, len(all))}
-	numbers, sizes := make([]int, len(all)), make([]int, len(all))
+	g := groups[T]{numbers: kernel.NewNumbering(len(all))}
+	numbers, sizes := make([]uint32, len(all)), make([]uint32, len(all))
 	for i, key := range keys {
-		n, known := g.numbers[key]
-		if !known {
-			n = len(g.numbers)
-			g.numbers[key] = n
-		}
-		numbers[i] = n
+		n, _ := g.numbers.Add(kernel.Hash{key})
+		numbers[i] = uint32(n)
 		sizes[n]++
 	}
-	g.members = make([][]T, len(g.numbers))
+	g.members = make([][]T, g.numbers.Len())
+	if len(g.members) == len(all) { // as on one side of most joins
+		for i := range all {
+			g.members[i] = all[i : i+1 : i+1]
+		}
+		return g
+	}
 	for n, room := 0, make([]T, len(all)); n < len(g.members); n++ {
 		g.members[n], room = room[:0:sizes[n]], room[sizes[n]:]
 	}

@@ -229,7 +229,7 @@ func mapHistograms(ctx context.Context, t *task, rows []row, f func(h *histogram
 	}
 	out := make([]row, len(rows))
 	err := each(ctx, t, len(rows), histogramWork*stepsIn(rows), func(_ *noScratch, i int) error {
-		out[i] = newRow(rows[i].Labels, lifeOf(&rows[i]))
+		out[i] = t.newRow(rows[i].Labels, lifeOf(&rows[i]))
 		for j, h := range rows[i].Histograms {
 			if h != nil && ctx.Err() == nil {
 				out[i].Values[j] = f(h, rows[i].First+j)

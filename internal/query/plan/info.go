@@ -98,8 +98,8 @@ func (o infoJoin) read(ctx context.Context, t *task, targets groups[row]) ([][][
 		if err != nil {
 			return nil, err
 		}
-		for key, f := range found.numbers {
-			if g, needed := targets.numbers[key]; needed {
+		for f, key := range found.numbers.Hashes() {
+			if g, needed := targets.numbers.Find(key); needed {
 				infos[g] = append(infos[g], found.members[f])
 			}
 		}
@@ -175,10 +175,10 @@ func describe(t *task, life span, metrics [][]row) ([]description, error) {
 		if err := t.reserve(all[n].count()); err != nil {
 			return nil, err
 		}
-		all[n].marks = make([]bool, all[n].count())
+		all[n].marks = make([]byte, all[n].count())
 	}
 	for i, n := range numbers {
-		all[n].marks[life.first+i-all[n].first] = true
+		all[n].marks[life.first+i-all[n].first] = 1
 	}
 	return all, t.reserve(-stepBytes * life.count())
 }
@@ -186,12 +186,12 @@ func describe(t *task, life span, metrics [][]row) ([]description, error) {
 // unchanging returns the description of a target whose info series last for its whole life, as most do.
 func unchanging(life span, metrics [][]row) (d description, ok bool) {
 	for _, rows := range metrics {
-		if len(rows) > 1 || lifeOf(&rows[0]).both(life) != life || slices.ContainsFunc(valuesIn(&rows[0], life), kernel.IsMissing) {
+		if len(rows) > 1 || lifeOf(&rows[0]).both(life) != life || !isGapless(valuesIn(&rows[0], life)) {
 			return d, false
 		}
 		d.series = append(d.series, &rows[0])
 	}
-	d.presence = presence{life, slices.Repeat([]bool{true}, life.count())}
+	d.presence = presence{span: life}
 	return d, true
 }
 
@@ -217,7 +217,7 @@ func (o infoJoin) appendJoined(ctx context.Context, t *task, b *labels.Builder, 
 		if lifeOf(&rows[i]).both(d.span).count() == 0 {
 			continue
 		}
-		if part := trimmed(d.filter(&rows[i], true)); len(part.Values) > 0 {
+		if part := trimmed(d.filter(t, &rows[i], true)); len(part.Values) > 0 {
 			part.Labels, err = o.labelsOf(b, part.Labels, d)
 			dst = append(dst, part)
 			err = cmp.Or(err, ctx.Err(), t.reserve(bytesOf(dst[len(dst)-1:])))

@@ -3,11 +3,12 @@ package plan
 import (
 	"cmp"
 	"context"
-	"math"
 	"math/bits"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/query/kernel"
 )
 
 // match is an arithmetic or comparing operator between two vectors. Each series of the "many" side has
@@ -42,12 +43,7 @@ func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error)
 		return nil, err
 	}
 	if len(partners.members) < len(one) {
-		// Prometheus reports these also without a partner, unless the other side is empty at that step.
-		present, err := presenceOf(t, many)
-		if err != nil {
-			return nil, err
-		}
-		if first, err := firstOverlap(ctx, t, partners.members, &present); err != nil || first != never {
+		if first, err := firstDuplicate(ctx, t, partners.members, many); err != nil || first != never {
 			return nil, cmp.Or(err, m.failBefore(ctx, t, in, first))
 		}
 		if err := m.mergePartners(ctx, t, partners.members); err != nil {
@@ -72,6 +68,19 @@ func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error)
 		return nil, err
 	}
 	return distinct(ctx, t, withoutEmpty(out), ambiguous)
+}
+
+// firstDuplicate returns the first step at which the one side has two rows with a key, or never. Prometheus
+// reports these also without a partner, unless the many side is empty at that step.
+func firstDuplicate(ctx context.Context, t *task, partners [][]row, many []row) (int, error) {
+	if first, err := firstOverlap(ctx, t, partners, nil); err != nil || first == never {
+		return first, err
+	}
+	present, err := presenceOf(t, many)
+	if err != nil {
+		return 0, err
+	}
+	return firstOverlap(ctx, t, partners, &present)
 }
 
 // mergePartners makes one row of those in a group that give their partners the same labels. After a
@@ -107,25 +116,30 @@ func (m match) failBefore(ctx context.Context, t *task, in [][]row, step int) er
 	return cmp.Or(err, duplicatesAt(step))
 }
 
+// maxOwedBytes keeps small rows from the lock of the query's memory.
+const maxOwedBytes = 32 << 10
+
 // pair returns the pairs in the order of the many side, and reserves the memory of their results.
 func (m match) pair(ctx context.Context, t *task, many []row, partners groups[row]) (pairs []pair, work int, err error) {
 	keys, err := m.on.keysOf(ctx, t, many)
 	pairs = make([]pair, 0, len(many))
+	bytes := 0 // that are not reserved yet
 	for i := 0; i < len(many) && err == nil; i++ {
-		g, found := partners.numbers[keys[i]]
+		g, found := partners.find(keys[i])
 		if !found {
 			continue
 		}
-		bytes := 0
 		for j := range partners.members[g] {
 			if p := (pair{&many[i], &partners.members[g][j], keys[i]}); p.life().count() > 0 {
 				pairs, work = append(pairs, p), work+labelWork+p.life().count()
 				bytes += rowBytes + int(p.many.Labels.ByteSize()) + valueBytes*p.life().count()
 			}
 		}
-		err = cmp.Or(ctx.Err(), t.reserve(bytes))
+		if bytes >= maxOwedBytes {
+			err, bytes = cmp.Or(ctx.Err(), t.reserve(bytes)), 0
+		}
 	}
-	return pairs, work, err
+	return pairs, work, cmp.Or(err, t.reserve(bytes))
 }
 
 func (m match) combine(ctx context.Context, t *task, p pair) (row, error) {
@@ -141,13 +155,7 @@ func (m match) combine(ctx context.Context, t *task, p pair) (row, error) {
 	return trimmed(r), err
 }
 
-func allOnes(values []float64) bool {
-	var others uint64
-	for _, v := range values {
-		others |= math.Float64bits(v) ^ math.Float64bits(1)
-	}
-	return others == 0
-}
+func allOnes(values []float64) bool { return values[0] == 1 && kernel.IsConstant(values) }
 
 // labelsOf returns the labels of a pair's result.
 func (m match) labelsOf(b *labels.Builder, p pair) labels.Labels {

@@ -42,6 +42,8 @@ type Query struct {
 	Reparse func(context.Context) (upstream.Query, error)
 	// ReadRange, unless nil, answers a statement that is only a range selector.
 	ReadRange func(context.Context, []*labels.Matcher) (*Result, error)
+	// Points, unless nil, lends the memory of n points of the result.
+	Points func(n int) []upstream.FPoint
 	// Take reserves memory, or gives it back if bytes is negative. Its error ends the query.
 	Take func(bytes int) error
 	// MaxValues limits the result of each part.
@@ -53,6 +55,7 @@ type Plan struct {
 	query Query
 	root  *node
 
+	buffers *workers.Buffers // of all rows, while it runs
 	running sync.WaitGroup
 	leaves  chan struct{} // holds those that run
 
@@ -87,10 +90,12 @@ func (p *Plan) Run(ctx context.Context) (*Result, error) {
 	if s := p.rangeSelector(); s != nil {
 		return p.readRange(ctx, s)
 	}
+	p.buffers = p.query.Source.Workers().Buffers()
 	ctx, cancel := context.WithCancel(ctx)
 	rows, err := p.rowsOf(ctx, p.root)
 	cancel()
 	p.running.Wait()
+	defer p.buffers.Release() // the value is a copy
 	r := &Result{Series: len(rows), Samples: p.root.allSamples()}
 	p.root.walk(func(n *node) { r.Peak, n.rows = max(r.Peak, n.values), nil })
 	p.root.addAnnotations(&r.Annotations)

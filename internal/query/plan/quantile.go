@@ -69,6 +69,9 @@ func sortBuckets(rows []row) (bounds []float64) {
 		}
 		buckets[i] = bucket{bound, r}
 	}
+	if len(rows) == 1 { // it may lie in the operator's input
+		return []float64{buckets[0].bound}
+	}
 	slices.SortStableFunc(buckets, func(a, b bucket) int { return cmp.Compare(a.bound, b.bound) })
 	for i, b := range buckets {
 		rows[i], bounds = b.row, append(bounds, b.bound)

@@ -54,8 +54,10 @@ func hasHistograms(rows []row) bool {
 }
 
 // newRow returns a row without a value at some steps.
-func newRow(ls labels.Labels, s span) row {
-	return row{Labels: ls, First: s.first, Values: slices.Repeat([]float64{kernel.Missing()}, s.count())}
+func (t *task) newRow(ls labels.Labels, s span) row {
+	r := row{Labels: ls, First: s.first, Values: t.floats(s.count())}
+	kernel.Fill(r.Values, kernel.Missing())
+	return r
 }
 
 // put sets a step of the life of a row that is being built, to a histogram unless that is nil.
@@ -157,7 +159,9 @@ func stepsIn(rows []row) (n int) {
 // countValues counts the values of rows as Prometheus does, for which 16 bytes of a histogram are one.
 func countValues(rows []row) (n int) {
 	for i := range rows {
-		for _, v := range rows[i].Values {
+		present := kernel.Present(rows[i].Values)
+		n += present
+		for _, v := range rows[i].Values[present:] {
 			if !kernel.IsMissing(v) {
 				n++
 			}

@@ -8,65 +8,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
-
-	"github.com/quorate/quorate/internal/query/kernel"
 )
-
-// presence says at which steps any of some rows has a value.
-type presence struct {
-	span
-	marks []bool
-}
-
-func presenceOf(t *task, rows []row) (p presence, err error) {
-	if len(rows) == 0 {
-		return p, nil
-	}
-	p.span = livesOf(rows)
-	if err := t.reserve(p.count()); err != nil {
-		return p, err
-	}
-	p.marks = make([]bool, p.count())
-	for i := range rows {
-		r := &rows[i]
-		marks := p.marks[r.First-p.first:][:len(r.Values)]
-		for j, v := range r.Values {
-			if !kernel.IsMissing(v) {
-				marks[j] = true
-			}
-		}
-		for j, h := range r.Histograms {
-			marks[j] = marks[j] || h != nil
-		}
-	}
-	return p, nil
-}
-
-func (p *presence) has(step int) bool {
-	return step >= p.first && step < p.end && p.marks[step-p.first]
-}
-
-// filter returns a row at the steps that have a mark, or at those that have none. Mostly they are
-// one run, whose values need no copy.
-func (p *presence) filter(r *row, marked bool) row {
-	s := lifeOf(r)
-	for s.first < s.end && p.has(s.first) != marked {
-		s.first++
-	}
-	for s.first < s.end && p.has(s.end-1) != marked {
-		s.end--
-	}
-	if known := s.both(p.span); known.count() == 0 || !slices.Contains(p.marks[known.first-p.first:known.end-p.first], !marked) {
-		return cut(r, s)
-	}
-	out := newRow(r.Labels, s)
-	for step := s.first; step < s.end; step++ {
-		if p.has(step) == marked {
-			put(&out, step, valueAt(r, step), histogramAt(r, step))
-		}
-	}
-	return out
-}
 
 // setOperation is and, or, or unless.
 type setOperation struct {
@@ -105,9 +47,9 @@ func (o setOperation) filter(ctx context.Context, t *task, rows, others []row, m
 		return nil, err
 	}
 	return mapRows(ctx, t, rows, func(_ *noScratch, i int) (row, error) {
-		switch g, found := partners.numbers[keys[i]]; {
+		switch g, found := partners.find(keys[i]); {
 		case found:
-			return present[g].filter(&rows[i], matched), nil
+			return present[g].filter(t, &rows[i], matched), nil
 		case matched:
 			return row{}, nil
 		}
@@ -130,5 +72,5 @@ func (a absence) evaluate(_ context.Context, t *task, in [][]row) ([]row, error)
 		return nil, err
 	}
 	ones := row{Labels: a.labels, Values: slices.Repeat([]float64{1}, t.count())}
-	return withoutEmpty([]row{present.filter(&ones, false)}), nil
+	return withoutEmpty([]row{present.filter(t, &ones, false)}), nil
 }

@@ -102,7 +102,7 @@ func (o overSubquery) rowOf(ctx context.Context, t *task, s *subqueryScratch, r 
 	if err := cmp.Or(ctx.Err(), t.reserve(valueBytes*len(values))); err != nil {
 		return row{}, err
 	}
-	return row{Labels: r.Labels, First: first, Values: slices.Clone(values)}, nil
+	return row{Labels: r.Labels, First: first, Values: append(t.floats(len(values))[:0], values...)}, nil
 }
 
 // rowOfHistograms is rowOf for native histograms.

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -21,7 +22,8 @@ type task struct {
 	outcome *outcome
 	taken   atomic.Int64 // bytes
 
-	mu sync.Mutex // guards the annotations and samples of the outcome
+	mu        sync.Mutex           // guards constants, and the annotations and samples of the outcome
+	constants map[uint64][]float64 // by their bits
 }
 
 // refusal is the error of a query that gets no more memory.
@@ -36,6 +38,32 @@ func (t *task) reserve(bytes int) error {
 		return refusal{err}
 	}
 	return nil
+}
+
+// floats returns the memory of n values, which may be any. It is valid until the plan has run.
+func (t *task) floats(n int) []float64 { return t.plan.buffers.Floats(n) }
+
+// maxConstants is the number of values for which a node has a shared row.
+const maxConstants = 16
+
+// constant returns n equal values. Most series that describe objects are constant, and so are their
+// results. These share their memory, which then stays in the processor's cache.
+func (t *task) constant(v float64, n int) []float64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	bits := math.Float64bits(v)
+	known := t.constants[bits]
+	if n <= len(known) {
+		return known[:n:n]
+	}
+	values := t.floats(n)
+	if kernel.Fill(values, v); t.constants == nil {
+		t.constants = make(map[uint64][]float64)
+	}
+	if known != nil || len(t.constants) < maxConstants {
+		t.constants[bits] = values
+	}
+	return values
 }
 
 func (t *task) annotate(annotation error) {
@@ -106,11 +134,11 @@ const widestTile = 1024
 // eachTile calls do for the tiles of groups on all cores. It passes the positions of the group's
 // rows that live in the tile. Tiles without any are left out.
 func eachTile[Scratch any](ctx context.Context, t *task, groups [][]row, do func(s *Scratch, at tile, alive []int) error) error {
-	const narrowest = 32 // four cache lines of each row
+	const narrowest, maxTiles = 32, 8 // four cache lines of each row, but more of a long one
 	tiles, work := make([]tile, 0, len(groups)), 0
 	for g, rows := range groups {
 		life, values := livesOf(rows), stepsIn(rows)
-		width := min(max(life.count()/(values/blockWork+1)+1, narrowest), widestTile)
+		width := min(max(life.count()/(values/blockWork+1)+1, life.count()/maxTiles+1, narrowest), widestTile)
 		for first := life.first; first < life.end; first += width {
 			tiles, work = append(tiles, tile{g, span{first, min(first+width, life.end)}}), work+len(rows)
 		}
@@ -145,7 +173,7 @@ func reduce[Scratch any](ctx context.Context, t *task, groups [][]row, by groupi
 	}
 	out := make([]row, len(groups))
 	err := each(ctx, t, len(out), bytes/valueBytes+labelWork*len(out), func(b *labels.ScratchBuilder, g int) error {
-		out[g] = newRow(by.labelsOf(b, groups[g][0].Labels), livesOf(groups[g]))
+		out[g] = t.newRow(by.labelsOf(b, groups[g][0].Labels), livesOf(groups[g]))
 		return nil
 	})
 	if err != nil {

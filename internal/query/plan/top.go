@@ -46,8 +46,12 @@ func (o selection) evaluate(ctx context.Context, t *task, in [][]row) ([]row, er
 		if rows := groups.members[0]; len(rows) <= least {
 			out = append(out, rows...)
 		} else {
-			slices.SortFunc(rows, byLabels) // for ties
 			contested = append(contested, rows)
+		}
+	}
+	for _, rows := range contested {
+		if err := sortRows(t, rows); err != nil { // for ties
+			return nil, err
 		}
 	}
 	winners, err := o.winners(ctx, t, contested, ks)
@@ -80,7 +84,7 @@ func (o selection) winners(ctx context.Context, t *task, groups [][]row, ks []fl
 	if err := t.reserve(stepsIn(all)); err != nil {
 		return nil, err
 	}
-	chosen, marks := make([]presence, len(all)), make([]bool, stepsIn(all))
+	chosen, marks := make([]presence, len(all)), make([]byte, stepsIn(all))
 	for i := range all {
 		n := len(all[i].Values)
 		chosen[i], marks = presence{lifeOf(&all[i]), marks[:n]}, marks[n:]
@@ -89,21 +93,16 @@ func (o selection) winners(ctx context.Context, t *task, groups [][]row, ks []fl
 	for g := 1; g < len(groups); g++ {
 		firsts[g] = firsts[g-1] + len(groups[g-1])
 	}
-	err := eachTile(ctx, t, groups, func(rankings *[]ranking, at tile, alive []int) error {
-		for len(*rankings) < at.count() {
-			*rankings = append(*rankings, ranking{selection: o})
-		}
+	err := eachTile(ctx, t, groups, func(s *rankings, at tile, alive []int) error {
+		s.begin(o, at.span)
 		for _, i := range alive {
 			i += firsts[at.group]
-			life := lifeOf(&all[i]).both(at.span)
-			offerRow((*rankings)[life.first-at.first:], ks[life.first:], partOf(&all[i], life), i)
+			s.offer(ks, &all[i], i)
 		}
 		for step := at.first; step < at.end; step++ {
-			r := &(*rankings)[step-at.first]
-			for _, c := range r.best {
-				chosen[c.row].marks[step-chosen[c.row].first] = true
+			for _, c := range s.ofSteps[step-at.first].best {
+				chosen[c.row].marks[step-chosen[c.row].first] = 1
 			}
-			r.best, r.full = r.best[:0], false
 		}
 		return nil
 	})
@@ -111,19 +110,39 @@ func (o selection) winners(ctx context.Context, t *task, groups [][]row, ks []fl
 		return nil, err
 	}
 	return mapRows(ctx, t, all, func(_ *noScratch, i int) (row, error) {
-		if !slices.Contains(chosen[i].marks, true) {
-			return row{}, nil
-		}
-		return chosen[i].filter(&all[i], true), nil
+		return chosen[i].filter(t, &all[i], true), nil
 	})
 }
 
-// offerRow offers each value of a row to the ranking of its step.
-func offerRow(rankings []ranking, ks []float64, r row, number int) {
-	sign := rankings[0].sign()
-	for i, v := range r.Values {
-		if to := &rankings[i]; (!to.full || !(sign*v <= to.best[0].value)) && has(&r, r.First+i) {
-			to.offer(int(ks[i]), candidate{v, number})
+// rankings are those of the steps of a tile.
+type rankings struct {
+	steps   span
+	ofSteps []ranking
+	// bars have the worst value of each ranking that is full, and otherwise NaN. Few values pass them.
+	bars []float64
+}
+
+func (s *rankings) begin(o selection, steps span) {
+	for s.steps = steps; len(s.ofSteps) < steps.count(); {
+		s.ofSteps, s.bars = append(s.ofSteps, ranking{selection: o}), append(s.bars, 0)
+	}
+	for i := range steps.count() {
+		s.ofSteps[i].best, s.bars[i] = s.ofSteps[i].best[:0], math.NaN()
+	}
+}
+
+// offer offers each value of a row to the ranking of its step.
+func (s *rankings) offer(ks []float64, r *row, number int) {
+	life := lifeOf(r).both(s.steps)
+	values, skipped, sign := valuesIn(r, life), life.first-s.steps.first, s.ofSteps[0].sign()
+	bars := s.bars[skipped:][:len(values)]
+	for i, v := range values {
+		if sign*v <= bars[i] || !has(r, life.first+i) {
+			continue
+		}
+		to, k := &s.ofSteps[skipped+i], int(ks[life.first+i])
+		if to.offer(k, candidate{v, number}); k > 0 && len(to.best) == k {
+			bars[i] = to.best[0].value
 		}
 	}
 }
@@ -146,7 +165,6 @@ type candidate struct {
 type ranking struct {
 	selection
 	best []candidate
-	full bool
 }
 
 func (r *ranking) offer(k int, c candidate) {
@@ -154,7 +172,7 @@ func (r *ranking) offer(k int, c candidate) {
 	switch {
 	case len(r.best) < k:
 		r.best = append(r.best, c)
-		if r.full = len(r.best) == k; r.op != parser.LIMITK {
+		if r.op != parser.LIMITK {
 			heap.Push(r, nil)
 		}
 	case k < 1 || r.op == parser.LIMITK:

@@ -27,7 +27,7 @@ func (p *Plan) valueOf(rows []row) (parser.Value, error) {
 	slices.SortFunc(rows, byLabels)
 	matrix := make(upstream.Matrix, len(rows))
 	for i := range rows {
-		matrix[i] = seriesOf(&rows[i], at)
+		matrix[i] = p.seriesOf(&rows[i], at)
 	}
 	return matrix, nil
 }
@@ -44,9 +44,13 @@ func appendVector(dst upstream.Vector, rows []row, step int, time int64) upstrea
 	return dst
 }
 
-func seriesOf(r *row, at steps) upstream.Series {
+func (p *Plan) seriesOf(r *row, at steps) upstream.Series {
 	s := upstream.Series{Metric: r.Labels}
-	s.Floats = slices.Grow(s.Floats, countValues([]row{{Values: r.Values}}))
+	if n := countValues([]row{{Values: r.Values}}); n > 0 && p.query.Points != nil {
+		s.Floats = p.query.Points(n)[:0]
+	} else {
+		s.Floats = slices.Grow(s.Floats, n)
+	}
 	for i, v := range r.Values {
 		if !kernel.IsMissing(v) {
 			s.Floats = append(s.Floats, upstream.FPoint{T: at.timeOf(r.First + i), F: v})
@@ -70,7 +74,7 @@ func rowsOfValue(t *task, value parser.Value) (rows []row, err error) {
 			if s.DropName && hasName(s.Metric) { // see overSubquery.restoresNames
 				return nil, ErrLeftToEngine
 			}
-			r := newRow(s.Metric, t.all())
+			r := t.newRow(s.Metric, t.all())
 			put(&r, 0, s.F, s.H)
 			rows = append(rows, r)
 		}
@@ -98,7 +102,7 @@ func rowOfSeries(t *task, s *upstream.Series) (row, error) {
 	if err := t.reserve(valueBytes * life.count()); err != nil {
 		return row{}, err
 	}
-	r := newRow(s.Metric, life)
+	r := t.newRow(s.Metric, life)
 	for _, p := range s.Floats {
 		put(&r, stepOf(p.T), p.F, nil)
 	}
