@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -18,8 +19,20 @@ import (
 type resultEncoder struct {
 	stream *jsoniter.Stream
 	clock  sampletext.Clock
+	// times are those of the series so far, ascending. The series of a range have the same.
+	times  []encodedTime
 	bounds [1 << boundBits]encodedBound // by a hash of the bound
 }
+
+// encodedTime is the beginning of a point: [1700000000,"
+type encodedTime struct {
+	ms   int64
+	size int
+	text sampletext.Field
+}
+
+// maxEncodedTimes is the number of steps of a wide panel.
+const maxEncodedTimes = 2048
 
 var spareEncoders = sync.Pool{New: func() any {
 	return &resultEncoder{stream: jsoniter.NewStream(jsoniter.ConfigCompatibleWithStandardLibrary, nil, 0)}
@@ -30,6 +43,7 @@ func (e *resultEncoder) encode(piece parser.Value) {
 	s := e.stream
 	defer workers.Recover(&s.Error)
 	s.Reset(nil)
+	e.times = e.times[:0]
 	switch list := piece.(type) {
 	case upstream.Vector:
 		for i := range list {
@@ -76,13 +90,18 @@ func (e *resultEncoder) appendPoints(b []byte, points []upstream.FPoint) []byte 
 	const pointBytes = 2 * sampletext.FieldBytes
 	var last *sampletext.Field // the text of the value before
 	var size int
+	next, _ := slices.BinarySearchFunc(e.times, points[0].T, func(t encodedTime, ms int64) int { return cmp.Compare(t.ms, ms) })
 	for i, p := range points {
 		b = slices.Grow(b, pointBytes)
 		text := (*[pointBytes]byte)(b[len(b):cap(b)])
-		text[0] = '['
-		at := 1 + e.clock.PutSeconds((*sampletext.Field)(text[1:]), p.T)
-		text[at], text[at+1] = ',', '"'
-		value := (*sampletext.Field)(text[at+2:])
+		var at int
+		if next < len(e.times) && e.times[next].ms == p.T {
+			*(*sampletext.Field)(text[:]), at = e.times[next].text, e.times[next].size
+			next++
+		} else {
+			at, next = e.putTime((*sampletext.Field)(text[:]), p.T, next)
+		}
+		value := (*sampletext.Field)(text[at:])
 		if i > 0 && math.Float64bits(p.F) == math.Float64bits(points[i-1].F) {
 			repeated := *last
 			*value = repeated
@@ -90,9 +109,25 @@ func (e *resultEncoder) appendPoints(b []byte, points []upstream.FPoint) []byte 
 			last, size = value, sampletext.PutFloat(value, p.F)
 			value[size], value[size+1], value[size+2] = '"', ']', ','
 		}
-		b = b[:len(b)+at+size+5]
+		b = b[:len(b)+at+size+3]
 	}
 	return b[:len(b)-1]
+}
+
+// putTime writes a time that is not the next of the known ones. It returns its length, and the
+// position of the first later one.
+func (e *resultEncoder) putTime(to *sampletext.Field, ms int64, next int) (size, later int) {
+	var seconds sampletext.Field
+	n := e.clock.PutSeconds(&seconds, ms)
+	size = len(append(append(append(to[:0], '['), seconds[:n]...), ',', '"'))
+	for next < len(e.times) && e.times[next].ms <= ms {
+		next++
+	}
+	if next == len(e.times) && next < maxEncodedTimes && (next == 0 || e.times[next-1].ms < ms) {
+		e.times = append(e.times, encodedTime{ms, size, *to})
+		next++
+	}
+	return size, next
 }
 
 // appendTime appends a point up to its value: [1700000000,
