@@ -112,6 +112,9 @@ func (r *steadyReader) isDense(c *chunk.Chunk) bool {
 }
 
 func (r *steadyReader) addTail(t tail) (steady bool) {
+	if t.odd == 0 && t.kinds < 1<<2 && int64(t.step) <= r.window { // even steps, and only the first value is stored
+		return r.columns.Steady.Add(t.first(), t.first()+int64(t.step)*int64(t.rows-1), t.lastValue(t.kinds), r.window)
+	}
 	var times, starts [tailRows]int64
 	var values [tailRows]float64
 	t.decode(times[:t.rows], values[:], &starts)
