@@ -1,5 +1,10 @@
 package kernel
 
+import (
+	"math"
+	"slices"
+)
+
 // Aggregator aggregates rows above the leaves, with the leaves' own loops. It keeps its scratch space
 // from one group to the next.
 type Aggregator struct {
@@ -27,5 +32,11 @@ func (a *Aggregator) End(valuesAt func(step int) []float64) {
 // Quantiles finds the quantiles of many lists. It keeps its scratch space.
 type Quantiles struct{ selector selector }
 
-// Of returns a quantile from 0 to 1 of at least one value.
-func (s *Quantiles) Of(q float64, values []float64) float64 { return s.selector.quantile(q, values) }
+// Of returns a quantile from 0 to 1 of at least one value. It may reorder them.
+func (s *Quantiles) Of(q float64, values []float64) float64 {
+	if len(values) >= manyValues || slices.ContainsFunc(values, math.IsNaN) {
+		return s.selector.quantile(q, values)
+	}
+	lower, _, weight := ranksOf(q, len(values))
+	return weighRanks(values, lower, weight)
+}

@@ -31,7 +31,12 @@ func (s *selector) between(values []float64, lower, upper int, weight float64) f
 	if lower < below { // only NaN is below all candidates
 		return math.NaN()
 	}
-	rest := selectAt(s.candidates, lower-below)
+	return weighRanks(s.candidates, lower-below, weight)
+}
+
+// weighRanks reorders numbers, and returns the weighted mean of those of a rank and the next.
+func weighRanks(numbers []float64, rank int, weight float64) float64 {
+	rest := selectAt(numbers, rank)
 	if weight == 0 { // an infinite neighbour would make the product NaN
 		return rest[0]
 	}

@@ -92,11 +92,13 @@ func (c *columns) read(rows []row, alive []int, steps span) {
 		if life.count() == 0 {
 			continue
 		}
-		for i, v := range valuesIn(&rows[n], life) {
-			if at := life.first - steps.first + i; !kernel.IsMissing(v) {
+		at := uint(life.first - steps.first)
+		for _, v := range valuesIn(&rows[n], life) {
+			if at %= uint(len(c)); !kernel.IsMissing(v) { // the remainder only spares checks of bounds
 				c[at][lengths[at]] = v
 				lengths[at]++
 			}
+			at++
 		}
 	}
 	for i, n := range lengths {

@@ -58,18 +58,6 @@ func firstOverlap(ctx context.Context, t *task, groups [][]row, counts *presence
 	return first, err
 }
 
-// sameLabels returns the groups of rows with equal labels, or nil if each has its own.
-func sameLabels(rows []row) [][]row {
-	keys := make([]uint64, len(rows))
-	for i := range rows {
-		keys[i] = rows[i].Labels.Hash()
-	}
-	if allDiffer(keys) {
-		return nil
-	}
-	return groupsOf(rows, keys).members
-}
-
 func allDiffer(keys []uint64) bool {
 	seen := kernel.NewNumbering(len(keys))
 	for _, key := range keys {
@@ -83,10 +71,19 @@ func allDiffer(keys []uint64) bool {
 // distinct merges rows with equal labels. known is the first step with other duplicates, or never:
 // Prometheus reports the earliest.
 func distinct(ctx context.Context, t *task, rows []row, known int) ([]row, error) {
-	groups := sameLabels(rows)
-	if groups == nil {
+	keys := make([]uint64, len(rows))
+	for i := range rows {
+		keys[i] = rows[i].Labels.Hash()
+	}
+	return distinctBy(ctx, t, rows, keys, known)
+}
+
+// distinctBy is distinct for a caller that has hashed the labels, while they were in the processor's cache.
+func distinctBy(ctx context.Context, t *task, rows []row, keys []uint64, known int) ([]row, error) {
+	if allDiffer(keys) {
 		return rows, duplicatesAt(known)
 	}
+	groups := groupsOf(rows, keys).members
 	first, err := firstOverlap(ctx, t, groups, nil)
 	if err = cmp.Or(err, duplicatesAt(min(first, known))); err != nil {
 		return nil, err

@@ -67,10 +67,13 @@ func (g grouping) keysOf(ctx context.Context, t *task, rows []row) ([]uint64, er
 	}
 	names := g.listed()
 	return keys, each(ctx, t, len(rows), labelWork*len(rows), func(buffer *[]byte, i int) error {
-		if g.without {
-			keys[i], *buffer = rows[i].Labels.HashWithoutLabels(*buffer, names...)
-		} else {
-			keys[i], *buffer = rows[i].Labels.HashForLabels(*buffer, names...)
+		switch ls := rows[i].Labels; {
+		case !g.without:
+			keys[i], *buffer = ls.HashForLabels(*buffer, names...)
+		case len(g.names) > 0:
+			keys[i], *buffer = ls.HashWithoutLabels(*buffer, names...)
+		default: // as in a / b; it reads no label but the first
+			keys[i] = withoutName(ls).Hash()
 		}
 		return nil
 	})

@@ -54,20 +54,28 @@ func (m match) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]row, len(pairs))
+	out, hashes := make([]row, len(pairs)), make([]uint64, len(pairs))
 	err = each(ctx, t, len(pairs), work, func(b *labels.Builder, i int) (err error) {
 		out[i], err = m.combine(ctx, t, pairs[i])
 		out[i].Labels = m.labelsOf(b, pairs[i])
+		hashes[i] = out[i].Labels.Hash()
 		return err
 	})
 	ambiguous := never
 	if err == nil && m.filters() {
-		ambiguous, err = m.firstAmbiguity(ctx, t, pairs, out)
+		ambiguous, err = m.firstAmbiguity(ctx, t, pairs, hashes)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return distinct(ctx, t, withoutEmpty(out), ambiguous)
+	kept := 0
+	for i := range out {
+		if len(out[i].Values) > 0 {
+			out[kept], hashes[kept] = out[i], hashes[i]
+			kept++
+		}
+	}
+	return distinctBy(ctx, t, out[:kept], hashes[:kept], ambiguous)
 }
 
 // firstDuplicate returns the first step at which the one side has two rows with a key, or never. Prometheus
@@ -115,9 +123,6 @@ func (m match) failBefore(ctx context.Context, t *task, in [][]row, step int) er
 	_, err := m.evaluate(ctx, t, before)
 	return cmp.Or(err, duplicatesAt(step))
 }
-
-// maxOwedBytes keeps small rows from the lock of the query's memory.
-const maxOwedBytes = 32 << 10
 
 // pair returns the pairs in the order of the many side, and reserves the memory of their results.
 func (m match) pair(ctx context.Context, t *task, many []row, partners groups[row]) (pairs []pair, work int, err error) {
@@ -180,12 +185,13 @@ func (m match) labelsOf(b *labels.Builder, p pair) labels.Labels {
 }
 
 // firstAmbiguity returns the first step at which two pairs of a filter are one match, or never. The
-// results do not show that: the filter may drop one of them, and it keeps their names.
-func (m match) firstAmbiguity(ctx context.Context, t *task, pairs []pair, results []row) (int, error) {
+// results do not show that: the filter may drop one of them, and it keeps their names. hashes are those of
+// the results' labels.
+func (m match) firstAmbiguity(ctx context.Context, t *task, pairs []pair, hashes []uint64) (int, error) {
 	keys := make([]uint64, len(pairs))
 	for i, p := range pairs {
 		if keys[i] = p.key; m.cardinality != parser.CardOneToOne {
-			keys[i] ^= bits.RotateLeft64(results[i].Labels.Hash(), 1)
+			keys[i] ^= bits.RotateLeft64(hashes[i], 1)
 		}
 	}
 	var unfiltered [][]row

@@ -51,12 +51,13 @@ func (o relabeling) String() string {
 type relabeler struct {
 	builder labels.Builder
 	values  []string
+	owed    int // bytes that are not reserved yet
 	// replaced has the result for each source value, or nil if it does not match. Many series share them.
 	replaced map[string]*string
 }
 
 func (o relabeling) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
-	out := slices.Clone(in[0])
+	out, hashes := slices.Clone(in[0]), make([]uint64, len(in[0]))
 	copies := strings.Count(o.text, "$") + 1 // of a source value, at most
 	err := each(ctx, t, len(out), 4*labelWork*len(out), func(s *relabeler, i int) error {
 		ls := out[i].Labels
@@ -66,19 +67,23 @@ func (o relabeling) evaluate(ctx context.Context, t *task, in [][]row) ([]row, e
 			v := ls.Get(name)
 			s.values, bytes = append(s.values, v), bytes+len(o.text)+copies*len(v)
 		}
-		if err := t.reserve(bytes); err != nil {
-			return err
+		if s.owed += bytes; s.owed >= maxOwedBytes {
+			if err := t.reserve(s.owed); err != nil {
+				return err
+			}
+			s.owed = 0
 		}
 		if value := o.valueOf(s); value != nil {
 			s.builder.Reset(ls)
 			out[i].Labels = s.builder.Set(o.target, *value).Labels()
 		}
+		hashes[i] = out[i].Labels.Hash()
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return distinct(ctx, t, out, never)
+	return distinctBy(ctx, t, out, hashes, never)
 }
 
 // valueOf returns the new value for the values of the sources, or nil to keep the old one.

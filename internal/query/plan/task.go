@@ -31,6 +31,9 @@ type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
+// maxOwedBytes is how much an operator may reserve late. That keeps small rows from the lock of the query's memory.
+const maxOwedBytes = 32 << 10
+
 // reserve reserves memory until the node is evaluated. Operators call it before they allocate.
 func (t *task) reserve(bytes int) error {
 	t.taken.Add(int64(bytes))
