@@ -34,11 +34,11 @@ type columnReader struct {
 	tailStarts [tailRows]int64 // scratch space
 }
 
-// timeSource is the column that was decoded to times[at:at+rows].
+// timeSource is the column that was decoded to times[at:at+decoded].
 type timeSource struct {
-	at, rows int
-	times    []byte
-	record   slabPos // of the same times in the live memcache, or 0
+	at, rows, decoded int
+	times             []byte
+	record            slabPos // of the same times in the live memcache, or 0
 }
 
 func hasHistograms(parts []part) bool {
@@ -48,6 +48,15 @@ func hasHistograms(parts []part) bool {
 		}
 	}
 	return false
+}
+
+// setRange prepares the reader for a plan. Times that were decoded for another may end too early.
+func (r *columnReader) setRange(plan *kernel.Plan) {
+	mint, maxt := plan.Range()
+	if maxt != r.maxt || plan.StartTimestamps != r.starts {
+		r.sources = r.sources[:0]
+	}
+	r.plan, r.mint, r.maxt, r.starts = plan, mint, maxt, plan.StartTimestamps
 }
 
 // read returns the columns of a series from its parts, which are in log order. The
@@ -117,29 +126,30 @@ func (r *columnReader) addRecordStarts(from int, blocks [][]byte, record floatRe
 	return r.addStarts(&c)
 }
 
-// addChunk adds a chunk of floats, whose times must never change.
+// addChunk adds a chunk of floats, whose times must never change. It may leave out rows after the range.
 func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 	c := &r.columns
 	from := len(c.Values)
-	if err := r.addValues(more.Values, more.Rows); err != nil {
-		return err
-	}
 	if r.added < len(r.sources) {
 		if s := &r.sources[r.added]; s.at == from && s.rows == more.Rows && bytes.Equal(s.times, more.Times) {
 			r.added++
-			return nil
+			return r.addValues(more.Values, s)
 		}
 	}
+	maxt := r.maxt
+	if r.starts { // their column is decoded whole
+		maxt = math.MaxInt64
+	}
 	r.changed = true
-	if c.Times, err = more.AppendTimes(c.Times[:from]); err != nil {
+	if c.Times, err = more.AppendTimesUpTo(c.Times[:from], maxt); err != nil {
 		r.sources = nil
 		return err
 	}
 	r.sources = append(r.sources[:r.added], timeSource{})
 	s := &r.sources[r.added]
-	s.at, s.rows, s.times = from, more.Rows, more.Times
+	s.at, s.rows, s.decoded, s.times = from, more.Rows, len(c.Times)-from, more.Times
 	r.added++
-	return nil
+	return r.addValues(more.Values, s)
 }
 
 // addRecord adds a record of the live memcache, unless it ends too early.
@@ -148,7 +158,7 @@ func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
 	if r.added < len(r.sources) {
 		if s := &r.sources[r.added]; s.record == record.times && s.at == len(r.columns.Values) {
 			r.added++
-			return r.addValues(values, s.rows)
+			return r.addValues(values, s)
 		}
 	}
 	c := chunk.Chunk{Values: values}
@@ -162,9 +172,9 @@ func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
 	return nil
 }
 
-func (r *columnReader) addValues(column []byte, rows int) (err error) {
+func (r *columnReader) addValues(column []byte, of *timeSource) (err error) {
 	c := &r.columns
-	c.Values, err = r.decoder.AppendColumn(c.Values, column, rows)
+	c.Values, err = r.decoder.AppendFirst(c.Values, column, of.rows, of.decoded)
 	c.Unmarked = c.Unmarked && !r.decoder.HadRare()
 	return err
 }

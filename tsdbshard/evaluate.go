@@ -32,12 +32,10 @@ func (v *View) Evaluation(ctx context.Context, tenant quorate.TenantID, plan *ke
 	grouping := r.grouping(plan.Labels())
 	e := &kernel.Evaluation{Plan: plan, Series: refs, Memo: v.memo, Tenant: uint64(tenant), Scanner: func() (kernel.Scanner, error) {
 		s := &scanner{grouping: grouping, view: v}
-		s.columns.mint, s.columns.maxt = plan.Range()
+		s.columns.setRange(plan)
 		for _, f := range v.files {
 			s.files = append(s.files, f.delta.Scanner(plan.Range()))
 		}
-		s.columns.plan = plan
-		s.columns.starts = plan.StartTimestamps
 		return s, nil
 	}}
 	e.Variants = func() (kernel.Namer, error) {

@@ -118,9 +118,8 @@ func (s *sealedScanner) begin(refs []uint32) *scanSpace {
 	space := spareScanSpace.Get().(*scanSpace)
 	space.states.forget()
 	columns := &space.columns
-	columns.mint, columns.maxt = s.plan.Range()
-	columns.plan, columns.columns.Run = s.plan, s.run+1
-	columns.starts = s.plan.StartTimestamps
+	columns.setRange(s.plan)
+	columns.columns.Run = s.run + 1
 	columns.steady.steadyRule, columns.steady.dense = s.steady, [len(columns.steady.dense)][]byte{}
 	if s.plan.Long || len(refs) >= manySeries {
 		space.page.Overflow, s.buffered = !s.plan.Long, true

@@ -23,6 +23,11 @@ func (d *ColumnDecoder) AppendColumn(dst []float64, values []byte, n int) ([]flo
 	return d.values.append(dst, values, n)
 }
 
+// AppendFirst appends the first of the n values of a column. The error wraps ErrDamaged.
+func (d *ColumnDecoder) AppendFirst(dst []float64, values []byte, n, first int) ([]float64, error) {
+	return d.values.appendFirst(dst, values, n, first)
+}
+
 // HadRare reports whether the last column had rare values. Only these can be NaN.
 func (d *ColumnDecoder) HadRare() bool { return d.values.rare.values > 0 }
 
@@ -41,6 +46,24 @@ func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 		return nil, err
 	}
 	return dst, checkAscending(dst[from:], c.MinTime, c.MaxTime)
+}
+
+// AppendTimesUpTo is AppendTimes, but may leave out timestamps after one. It appends at least one.
+func (c *Chunk) AppendTimesUpTo(dst []int64, maxt int64) ([]int64, error) {
+	const spareRows = 4 // scrapes are nearly regular, so the guess is right or nearly so
+	var p plainColumn
+	if maxt >= c.MaxTime || !p.read(c.Times, c.Rows) || p.scale != 0 || !p.ascends() || p.first != c.MinTime {
+		return c.AppendTimes(dst)
+	}
+	share := max(float64(maxt)-float64(c.MinTime), 0) / (float64(c.MaxTime) - float64(c.MinTime))
+	if share < 1 {
+		n := min(int(share*float64(c.Rows))+spareRows, c.Rows)
+		some := slices.Grow(dst, n)[:len(dst)+n]
+		if p.times(some[len(dst):]); some[len(some)-1] > maxt && some[len(some)-1] <= c.MaxTime {
+			return some, nil
+		}
+	}
+	return c.AppendTimes(dst)
 }
 
 // MayBeConstant reports whether all values of a column may be equal, apart from rare ones such as stale markers.

@@ -116,9 +116,18 @@ type valueDecoder struct {
 
 // append appends the n values of a column.
 func (d *valueDecoder) append(dst []float64, column []byte, n int) ([]float64, error) {
+	return d.appendFirst(dst, column, n, n)
+}
+
+// appendFirst appends n of the values of a column, at least one.
+func (d *valueDecoder) appendFirst(dst []float64, column []byte, rows, n int) ([]float64, error) {
 	var p plainColumn
-	if !p.read(column, n) {
-		return d.appendAny(dst, column, n)
+	if !p.read(column, rows) {
+		all, err := d.appendAny(dst, column, rows)
+		if err != nil {
+			return nil, err
+		}
+		return all[:len(dst)+n], nil
 	}
 	d.rare.values = 0
 	dst = slices.Grow(dst, n)[:len(dst)+n]
