@@ -4,15 +4,14 @@
 //
 // It does so where the samples are stored, so that a query transfers groups instead of
 // samples. All parts of that form except the selector are optional. A Plan describes
-// the expression. An Evaluation runs it over the series of one storage, which reads
+// the expression. An Evaluation runs it over the series of a storage, which reads
 // them with a Scanner. An Evaluator converts the samples of a series into a row of
 // values, one per step of its life, and a Partial sums the rows of a group. Plan.Join merges the
 // results of several storages.
 //
-// A window may span many storages, one for each day. Each then returns States of its
-// series for some Slices of time. A Merger puts them on the Timeline of their series, and
-// slides the windows over it. For functions without states, Joined presents the storages
-// as one.
+// A window may span storages, one for each day. RunJoined presents them as one. Over many days,
+// each returns States of its series for some Slices of time instead. A Merger puts them on the
+// Timeline of their series, and slides the windows over it. DESIGN.md says which path runs when.
 //
 // With Plan.StartTimestamps, a new start is a reset too (starts.go).
 //

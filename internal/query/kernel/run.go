@@ -76,7 +76,7 @@ const (
 	blockValues = 256 << 10
 	// A small evaluation has up to fewBlocks, so that it uses several cores too. But a block of less
 	// than minBlockWork values is not worth waking one. Finding a series is the work of seriesWork values.
-	fewBlocks, minBlockWork, seriesWork = 4, 32 << 10, 128
+	fewBlocks, minBlockWork, seriesWork = 16, 32 << 10, 128
 )
 
 // maxExpected bounds the memory that a wrong guess of the number of groups wastes.

@@ -3,7 +3,8 @@
 // A row is the labels of a series and its values over the steps of its life. The leaves are
 // kernels, which run where the samples are. An operator first pairs or groups its rows by their
 // labels, once. Then it runs tight loops over the values, on all cores. Values never change, so
-// rows share them wherever they can.
+// rows share them wherever they can. They lie in buffers that the next query uses again, so nothing
+// may keep a row after Plan.Run.
 //
 // Every result keeps three rules. Each row has a value. No two rows have equal labels. With one
 // step, leaves are sorted by their labels, and operators order their rows as Prometheus does.
