@@ -3,7 +3,6 @@ package workers
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // Ahead computes results in the background, a few before they are needed. It takes no worker.
@@ -59,31 +58,4 @@ func (a *Ahead[R]) Stop() {
 	a.cancel()
 	close(a.todo)
 	a.running.Wait()
-}
-
-const (
-	// quickWork is for how long Collect works alone. Waking another core takes a part of that time.
-	quickWork = 200 * time.Microsecond
-	// collectAhead is how many results it then computes at a time.
-	collectAhead = 4
-)
-
-// Collect returns n results. It computes them itself while they are quick, and the rest in the background.
-func Collect[R any](ctx context.Context, n int, compute func(ctx context.Context, i int) (R, error)) (all []R, err error) {
-	all = make([]R, n)
-	done := 0
-	for begun := time.Now(); done < n && (done == n-1 || time.Since(begun) < quickWork); done++ {
-		if all[done], err = compute(ctx, done); err != nil {
-			return nil, err
-		}
-	}
-	if done == n {
-		return all, nil
-	}
-	rest := NewAhead(ctx, n-done, collectAhead, func(ctx context.Context, i int) (R, error) { return compute(ctx, done+i) })
-	defer rest.Stop()
-	for i := done; i < n && err == nil; i++ {
-		all[i], err = rest.Next()
-	}
-	return all, err
 }

@@ -48,8 +48,8 @@ func New(n int) *Pool {
 // NoteWrite records that samples are being written.
 func (p *Pool) NoteWrite() { p.lastWrite.Store(int64(time.Since(p.made))) }
 
-// size returns the number of workers.
-func (p *Pool) size() int { return cap(p.always) + cap(p.spare) }
+// Size returns the number of workers.
+func (p *Pool) Size() int { return cap(p.always) + cap(p.spare) }
 
 // take takes a worker. It must be returned to the channel that it came from.
 func (p *Pool) take(ctx context.Context, background bool) (from chan struct{}, err error) {
@@ -107,7 +107,7 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 		}
 	}
 	var others sync.WaitGroup
-	for range min(n, p.size()) - 1 {
+	for range min(n, p.Size()) - 1 {
 		others.Go(func() {
 			GrowStack()
 			join()
