@@ -36,6 +36,9 @@ func (e *evaluation) evaluateJoined(ctx context.Context, t *task, room kernel.Ro
 		if err != nil {
 			return nil, err
 		}
+		if e.isLong() { // its entries would displace those of dashboards
+			series.Memo = nil
+		}
 		return series.Source(e.pool, parts[i].Slice, room)
 	})
 	if err != nil {

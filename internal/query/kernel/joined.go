@@ -18,20 +18,20 @@ type Source struct {
 	identities []Hash
 }
 
-// The memory of a series in a source, and of a joined one, with room to grow.
-const partBytes, joinedBytes = 32, 64
+// The memory of a series in a source, of its identity, and of a joined series with room to grow.
+const partBytes, identityBytes, joinedBytes = 12, 16, 64
 
 // Source identifies the evaluation's series. Only their samples in a slice will count. It reads the
 // labels of a series once: the storage's memo keeps their hash.
 func (e *Evaluation) Source(w *workers.Pool, time Slice, room Room) (*Source, error) {
-	if err := room.Reserve(partBytes * len(e.Series)); err != nil {
+	if err := room.Reserve((partBytes + identityBytes) * len(e.Series)); err != nil {
 		return nil, err
 	}
 	var cache *seriesCache[Hash]
 	if e.usesMemo() {
-		mayFill, endFill := w.CacheFill()
-		defer endFill()
-		cache = newSeriesCache[Hash](e, "links", e.memoPattern(nil, true), mayFill)
+		fill := newCacheFill(w)
+		defer fill.end()
+		cache = newSeriesCache[Hash](e, "links", e.memoPattern(nil, true), fill)
 		defer cache.save()
 	}
 	s := &Source{Evaluation: e, time: time, identities: make([]Hash, len(e.Series))}
@@ -74,14 +74,21 @@ func (j *joined) partsOf(series uint32) []member { return j.parts[j.ends[series]
 // same plan but for its matchers. Those of the same time must have different series.
 func RunJoined(ctx context.Context, w *workers.Pool, plan *Plan, room Room, n int, source func(ctx context.Context, i int, room Room) (*Source, error)) (*Result, error) {
 	room, settle := room.Lend()
-	sources, err := workers.Collect(ctx, n, func(ctx context.Context, i int) (*Source, error) { return source(ctx, i, room) })
-	if err != nil {
-		return nil, err
+	j := new(joined)
+	var l linker
+	for first := 0; first < n; first += sourcesAtOnce {
+		some, err := workers.Collect(ctx, min(sourcesAtOnce, n-first), func(ctx context.Context, i int) (*Source, error) {
+			return source(ctx, first+i, room)
+		})
+		if err == nil {
+			err = l.add(some, room)
+		}
+		if err != nil {
+			return nil, err
+		}
+		j.sources = append(j.sources, some...)
 	}
-	j := &joined{sources: sources}
-	if err := j.link(room); err != nil {
-		return nil, err
-	}
+	j.parts, j.ends = l.parts(j.sources)
 	result, err := Run(ctx, w, plan, room, j.evaluation(plan, room))
 	if err != nil {
 		return nil, err
@@ -100,45 +107,56 @@ func (j *joined) evaluation(plan *Plan, room Room) *Evaluation {
 	return e
 }
 
-// link numbers the series in the order of their appearance, and sorts the parts by counting.
-func (j *joined) link(room Room) error {
-	parts, widest, width := 0, 0, 0
-	for i, s := range j.sources {
-		if i > 0 && s.time != j.sources[i-1].time {
-			width = 0
+// sourcesAtOnce bounds the identities that wait for their numbers.
+const sourcesAtOnce = 16
+
+// linker numbers the series of sources in the order of their appearance.
+type linker struct {
+	series  Numbering
+	numbers [][]uint32 // of each source's series
+}
+
+func (l *linker) add(sources []*Source, room Room) error {
+	if l.numbers == nil {
+		n := 0
+		for i := 0; i < len(sources) && sources[i].time == sources[0].time; i++ {
+			n += len(sources[i].Series)
 		}
-		parts, width = parts+len(s.Series), width+len(s.Series)
-		widest = max(widest, width)
+		l.series = NewNumbering(n + n/2) // later days add some
 	}
-	series, numbers := NewNumbering(min(parts, widest+widest/2)), make([]uint32, 0, parts)
-	for _, s := range j.sources {
-		before := series.Len()
-		for _, h := range s.identities {
-			n, _ := series.Add(h)
-			numbers = append(numbers, uint32(n))
+	for _, s := range sources {
+		before, numbers := l.series.Len(), make([]uint32, len(s.identities))
+		for i, h := range s.identities {
+			n, _ := l.series.Add(h)
+			numbers[i] = uint32(n)
 		}
-		s.identities = nil
-		if err := room.Reserve(joinedBytes * (series.Len() - before)); err != nil {
+		l.numbers, s.identities = append(l.numbers, numbers), nil
+		if err := room.Reserve(joinedBytes*(l.series.Len()-before) - identityBytes*len(numbers)); err != nil {
 			return err
 		}
 	}
-	starts := make([]uint32, series.Len()+2) // from position 1 on; as parts are placed, they become the ends
-	for _, n := range numbers {
-		starts[n+2]++
+	return nil
+}
+
+// parts sorts the parts by their series, by counting.
+func (l *linker) parts(sources []*Source) (parts []member, ends []uint32) {
+	starts := make([]uint32, l.series.Len()+2) // from position 1 on; as parts are placed, they become the ends
+	for _, numbers := range l.numbers {
+		for _, n := range numbers {
+			starts[n+2]++
+		}
 	}
 	for i := 1; i < len(starts); i++ {
 		starts[i] += starts[i-1]
 	}
-	j.parts, j.ends = make([]member, parts), starts[:series.Len()+1]
-	for source, s := range j.sources {
-		for i, ref := range s.Series {
-			next := &starts[numbers[i]+1]
-			j.parts[*next] = member{uint32(source), ref}
-			*next++
+	parts = make([]member, starts[len(starts)-1])
+	for source, numbers := range l.numbers {
+		for i, n := range numbers {
+			parts[starts[n+1]] = member{uint32(source), sources[source].Series[i]}
+			starts[n+1]++
 		}
-		numbers = numbers[len(s.Series):]
 	}
-	return nil
+	return parts, starts[:len(starts)-1]
 }
 
 // joinedVariants is the Namer of VariantLabels. It asks the source of a series' first part.
@@ -154,7 +172,7 @@ func (v *joinedVariants) namerOf(part member) (_ Namer, err error) {
 	return v.namers[part.storage], err
 }
 
-// AppendKey implements Namer. Each source has its own numbers, so equal labels may have several keys.
+// AppendKey adds the source to its numbers. So equal labels may have several keys, which costs variants only a look at them.
 func (v *joinedVariants) AppendKey(key []byte, series uint32) ([]byte, error) {
 	part := v.partsOf(series)[0]
 	namer, err := v.namerOf(part)

@@ -2,11 +2,15 @@ package kernel
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"sync/atomic"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/workers"
@@ -75,6 +79,35 @@ func TestSeriesAreLinkedAcrossMidnightWithOneReadOfTheirLabels(t *testing.T) {
 			require.Zero(t, reads)
 		}
 	}
+}
+
+func TestLongSeriesAreHeldOneAtATimeAlsoAfterShortOnes(t *testing.T) {
+	const days, day, short, long = 10, 2000, 20, 30
+	all := make(pods, short+long)
+	for i := range all {
+		all[i].group = labels.FromStrings("pod", strconv.Itoa(i))
+		for at := int64(0); at < days*day && (i >= short || at < 10); at++ {
+			all[i].Times, all[i].Values = append(all[i].Times, at), append(all[i].Values, float64(at))
+		}
+	}
+	plan := &Plan{Function: VarianceOverTime, Start: days * day, End: days * day, Step: 1, Window: days*day + 1}
+	var taken atomic.Int64
+	room := Room{MaxValues: math.MaxInt, Take: func(bytes int) error {
+		if taken.Add(int64(bytes)) > 4*days*day*sampleBytes {
+			return errors.New("more than four series")
+		}
+		return nil
+	}}
+	w := workers.New(1)
+	result, err := RunJoined(t.Context(), w, plan, room, days, func(_ context.Context, i int, room Room) (*Source, error) {
+		e := &Evaluation{Plan: plan, Scanner: func() (Scanner, error) { return all, nil }, Variants: func() (Namer, error) { return all, nil }}
+		for n := min(i, 1) * short; n < len(all); n++ {
+			e.Series = append(e.Series, uint32(n))
+		}
+		return e.Source(w, Slice{int64(i)*day - 1, int64(i+1)*day - 1}, room)
+	})
+	require.NoError(t, err)
+	require.Len(t, result.Rows, len(all))
 }
 
 func TestANumberingAgreesWithAMap(t *testing.T) {

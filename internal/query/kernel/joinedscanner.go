@@ -17,7 +17,7 @@ type joinedScanner struct {
 	mint, maxt int64          // of the plan
 	readers    []*labelReader // by source; nil until it is needed
 	room       Room
-	batch      int // the number of series in the next one
+	batch      int // the maximum number of series in the next one
 	run        int // of the last columns
 	quantile   boundedQuantile
 	// The memory of the batch's columns, and what is reserved, in values as Prometheus counts them.
@@ -130,7 +130,7 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 	space := spareJoinedSpace.Get().(*joinedSpace)
 	defer s.release(space)
 	for len(series) > 0 {
-		batch := series[:min(s.batch, len(series))]
+		batch := s.nextBatch(series)
 		if err := s.read(space, batch); err != nil {
 			return err
 		}
@@ -145,12 +145,19 @@ func (s *joinedScanner) Scan(series []uint32, visit func(uint32, *Columns)) erro
 				visit(n, c)
 			}
 		}
-		if s.batch = 1; len(space.parts) <= shortDays*len(batch) {
-			s.batch = max(min(batchValues*len(batch)/(s.values+1), 8*len(batch), LoadedSeries), 1)
-		}
+		s.batch = max(min(batchValues*len(batch)/(s.values+1), 8*len(batch), LoadedSeries), 1)
 		series = series[len(batch):]
 	}
 	return nil
+}
+
+// nextBatch returns the first few series. One of many days is read alone, however short those before it were.
+func (s *joinedScanner) nextBatch(series []uint32) []uint32 {
+	batch := series[:min(s.batch, len(series))]
+	if long := slices.IndexFunc(batch, func(n uint32) bool { return len(s.partsOf(n)) > shortDays }); long >= 0 {
+		return batch[:max(long, 1)]
+	}
+	return batch
 }
 
 // read fills the columns of a batch.

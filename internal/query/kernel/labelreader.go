@@ -16,10 +16,10 @@ type labelCaches struct {
 	labels     *seriesCache[labels.Labels]
 }
 
-// openCaches prepares the storage for the labelReaders of a plan. save ends their use.
-func (e *Evaluation) openCaches(plan *Plan, mayFill func() bool) {
+// openCaches prepares the storage for the labelReaders of a plan. saveCaches ends their use.
+func (e *Evaluation) openCaches(plan *Plan, fill *cacheFill) {
 	for _, s := range e.sources {
-		s.openCaches(plan, mayFill)
+		s.openCaches(plan, fill)
 	}
 	c := &e.caches
 	if *c = (labelCaches{}); !e.usesMemo() {
@@ -28,17 +28,17 @@ func (e *Evaluation) openCaches(plan *Plan, mayFill func() bool) {
 	names, except := plan.Labels()
 	pattern := e.memoPattern(names, except)
 	if plan.Steps() > 0 && (except || len(names) > 0) {
-		c.labels = newSeriesCache[labels.Labels](e, "labels", pattern, mayFill)
+		c.labels = newSeriesCache[labels.Labels](e, "labels", pattern, fill)
 		if plan.Aggregation != None {
-			c.groups = newSeriesCache[Hash](e, "groups", pattern, mayFill)
+			c.groups = newSeriesCache[Hash](e, "groups", pattern, fill)
 		}
 	}
 	switch {
 	case len(plan.Slices) == 0:
 	case plan.HashLabels:
-		c.identities = newSeriesCache[string](e, "hashed identities", pattern, mayFill)
+		c.identities = newSeriesCache[string](e, "hashed identities", pattern, fill)
 	default:
-		c.identities = newSeriesCache[string](e, "identities", pattern, mayFill)
+		c.identities = newSeriesCache[string](e, "identities", pattern, fill)
 	}
 }
 

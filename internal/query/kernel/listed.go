@@ -24,7 +24,7 @@ const LoadedSeries = 32
 type labelLoader interface{ Load(series []uint32) }
 
 // list is Run for Listed. It is too short to take workers.
-func list(ctx context.Context, plan *Plan, room Room, storages []*Evaluation, mayFill func() bool) (*Result, error) {
+func list(ctx context.Context, plan *Plan, room Room, storages []*Evaluation, fill *cacheFill) (*Result, error) {
 	result := new(Result)
 	for _, e := range storages {
 		namer, err := e.Variants()
@@ -34,7 +34,7 @@ func list(ctx context.Context, plan *Plan, room Room, storages []*Evaluation, ma
 		}
 		result.Samples.Windows += int64(len(e.Series))
 		if result.Variant.add(found.found); err == nil && len(plan.Keys) > 0 {
-			result.States, err = e.appendHashes(ctx, result.States, plan, room, mayFill)
+			result.States, err = e.appendHashes(ctx, result.States, plan, room, fill)
 		}
 		if err != nil {
 			return nil, err
@@ -44,11 +44,11 @@ func list(ctx context.Context, plan *Plan, room Room, storages []*Evaluation, ma
 }
 
 // appendHashes appends the two hashes of each series.
-func (e *Evaluation) appendHashes(ctx context.Context, dst []States, plan *Plan, room Room, mayFill func() bool) ([]States, error) {
+func (e *Evaluation) appendHashes(ctx context.Context, dst []States, plan *Plan, room Room, fill *cacheFill) ([]States, error) {
 	scanner, err := e.Scanner()
 	h := &listedHasher{labelHasher: newLabelHasher(scanner, func(l labels.Label) Hash { return listedHash(l, plan.Keys) })}
 	if e.usesMemo() {
-		cache := newSeriesCache[Hash](e, "hashes", e.memoPattern(plan.Keys, false)+e.memoPattern(plan.Labels()), mayFill)
+		cache := newSeriesCache[Hash](e, "hashes", e.memoPattern(plan.Keys, false)+e.memoPattern(plan.Labels()), fill)
 		defer cache.save()
 		h.cached = cache.cursor()
 	}

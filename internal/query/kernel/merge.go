@@ -73,7 +73,7 @@ func (g *gathered) add(table []uint32, p piece) {
 		return
 	}
 	hash := p.row.Labels.Hash()
-	for probe := hash; ; probe++ {
+	for probe := scatter(hash); ; probe++ {
 		slot := &table[probe&uint64(len(table)-1)]
 		if *slot == 0 {
 			g.groups = append(g.groups, gatheredGroup{hash, at, at, p.row.Steps()})

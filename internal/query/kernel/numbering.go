@@ -3,9 +3,10 @@ package kernel
 import (
 	"encoding/binary"
 	"math/bits"
+	"math/rand/v2"
 )
 
-// Hash identifies some labels. Its first half must be well mixed.
+// Hash identifies some labels.
 type Hash [2]uint64
 
 func (h *Hash) add(other Hash) { h[0], h[1] = h[0]+other[0], h[1]+other[1] }
@@ -32,9 +33,15 @@ func (t *Numbering) Len() int { return len(t.hashes) }
 // Hashes returns them by their numbers.
 func (t *Numbering) Hashes() []Hash { return t.hashes }
 
+// slotSeed is odd and random. Some hashes have no seed, and nobody shall choose labels that fill neighbouring slots.
+var slotSeed = rand.Uint64() | 1
+
+// scatter returns a number whose low bits are the slot of a hash.
+func scatter(hash uint64) uint64 { return bits.ReverseBytes64(hash * slotSeed) }
+
 // slotOf returns the slot of a hash, or the free one in which it belongs.
 func (t *Numbering) slotOf(h Hash) *uint32 {
-	for at := h[0]; ; at++ {
+	for at := scatter(h[0]); ; at++ {
 		slot := &t.slots[at&uint64(len(t.slots)-1)]
 		if *slot == 0 || t.hashes[*slot-1] == h {
 			return slot

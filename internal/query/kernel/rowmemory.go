@@ -129,7 +129,7 @@ func (m *rowMemory) cover(r *Row, steps, limit Span) error {
 	return nil
 }
 
-// allocate returns the memory of a partial that is not plain.
+// allocate returns the memory of an aggregation's partial, for Partial.reset to clear.
 func (m *rowMemory) allocate(steps int) (p Partial) {
 	pairs := m.room.Buffers.Floats((steps + 1) / 2)
 	p.Counts = unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(pairs))), steps)

@@ -29,15 +29,15 @@ type run struct {
 // other matchers. Its error wraps ErrNotTaken if kernels do not support the plan or the result would
 // have too many values.
 func Run(ctx context.Context, w *workers.Pool, plan *Plan, room Room, storages ...*Evaluation) (*Result, error) {
-	mayFill, endFill := w.CacheFill()
-	defer endFill()
+	fill := newCacheFill(w)
+	defer fill.end()
 	if plan.Function == Listed {
-		return list(ctx, plan, room, storages, mayFill)
+		return list(ctx, plan, room, storages, fill)
 	}
 	r := &run{plan: plan, storages: storages, everySlice: sync.OnceValues(plan.everySlice)}
 	for _, e := range storages {
 		r.series += len(e.Series)
-		e.openCaches(plan, mayFill)
+		e.openCaches(plan, fill)
 	}
 	if err := room.ReserveStates(r.series * len(plan.Slices) * stateBytes); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/query/workers"
 )
 
 // Rules and dashboards select almost the same series again and again. To read their labels takes as
@@ -35,11 +36,27 @@ type cacheEntry[T any] struct {
 	full   bool
 }
 
+// cacheFill bounds what all caches of an evaluation collect together.
+type cacheFill struct {
+	allowed func() bool
+	end     func()
+	bytes   atomic.Int64
+}
+
+func newCacheFill(w *workers.Pool) *cacheFill {
+	f := new(cacheFill)
+	f.allowed, f.end = w.CacheFill()
+	return f
+}
+
+// accepts reports whether more may be collected. What does not fit is added by the next evaluations.
+func (f *cacheFill) accepts() bool { return f.bytes.Load() < 3*maxCachedBytes && f.allowed() }
+
 // seriesCache has one kind of value for the series of an evaluation. A nil cache has none.
 type seriesCache[T any] struct {
-	of      *Evaluation
-	key     selection.Key
-	mayFill func() bool
+	of   *Evaluation
+	key  selection.Key
+	fill *cacheFill
 	cacheEntry[T]
 	addedBytes atomic.Int64
 
@@ -66,8 +83,8 @@ func (e *Evaluation) memoPattern(names []string, except bool) string {
 }
 
 // newSeriesCache returns the cache of a kind of value, which may depend on what the pattern names.
-func newSeriesCache[T any](e *Evaluation, kind, pattern string, mayFill func() bool) *seriesCache[T] {
-	c := &seriesCache[T]{of: e, mayFill: mayFill, key: selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: pattern}}
+func newSeriesCache[T any](e *Evaluation, kind, pattern string, fill *cacheFill) *seriesCache[T] {
+	c := &seriesCache[T]{of: e, fill: fill, key: selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: pattern}}
 	c.cacheEntry, _ = e.Memo.Get(c.key).(cacheEntry[T])
 	return c
 }
@@ -161,7 +178,7 @@ func (c *cacheCursor[T]) seek(series uint32) {
 
 // accepts reports whether add may be called.
 func (c *cacheCursor[T]) accepts() bool {
-	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes && c.cache.mayFill()
+	return c != nil && !c.cache.full && c.cache.addedBytes.Load() < maxCachedBytes && c.cache.fill.accepts()
 }
 
 // add adds a value that points to some bytes.
@@ -170,6 +187,7 @@ func (c *cacheCursor[T]) add(series uint32, value T, bytes int) {
 	c.added = append(grown(c.added, 1), cachedSeries[T]{series, uint32(bytes), value})
 	if c.uncounted += bytes; c.uncounted >= mostOwed {
 		c.cache.addedBytes.Add(int64(c.uncounted))
+		c.cache.fill.bytes.Add(int64(c.uncounted))
 		c.uncounted = 0
 	}
 }
