@@ -72,7 +72,7 @@ func (c *Cache) get(tenant quorate.TenantID, key string) *extent {
 	return x
 }
 
-// mostOfAll is the maximum share of the cache for one extent.
+// mostOfAll is the maximum share of the cache for the extent of one view. That of several has twice as much.
 const mostOfAll = 0.25
 
 // put stores an extent and replaces the previous one.
@@ -86,7 +86,7 @@ func (c *Cache) put(tenant quorate.TenantID, key string, x *extent) {
 		c.tenants[tenant] = s
 	}
 	s.extents.Remove(key)
-	if x.count() > 0 && float64(x.bytes) <= mostOfAll*float64(c.maxBytes) {
+	if x.count() > 0 && float64(x.bytes) <= mostOfAll*float64(c.maxBytes)*float64(min(max(len(x.state), 1), 2)) {
 		s.extents.Add(key, x)
 		s.bytes += x.bytes
 		c.bytes += x.bytes
