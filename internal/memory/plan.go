@@ -12,6 +12,9 @@ const (
 	// The page cache gets a 64th of a large limit, up to what the memcaches can spare.
 	pageCacheShare, maxGrownPageCache = 64, 256 * mib
 
+	// maxRowBuffers is the default budget of queries, which covers the rows that are in use.
+	maxRowBuffers = 512 * mib
+
 	// MaxMetricUse is the maximum of Shares.MetricUse. It holds about 200,000 queried metrics.
 	MaxMetricUse = 64 * mib
 )
@@ -64,7 +67,7 @@ func SharesOf(limit int64) Shares {
 		WriteCaches:   limit / 32,
 		MetricUse:     min(limit/64, MaxMetricUse),
 		List:          limit / 32,
-		RowBuffers:    limit / 32,
+		RowBuffers:    min(limit/32, maxRowBuffers),
 		MinQuery:      limit / 16,
 		LargeSorts:    int((uint64(limit) + gib - 1) / gib),
 	}

@@ -126,9 +126,16 @@ func (a spread) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error
 	}
 	type scratch struct {
 		columns   columns
+		reserved  int // rows
 		quantiles kernel.Quantiles
 	}
 	return reduce(ctx, t, groups.members, a.by, func(s *scratch, at tile, alive []int, out []float64) error {
+		if more := len(alive) - s.reserved; more > 0 {
+			if err := t.reserve(more * len(s.columns) * valueBytes); err != nil {
+				return err
+			}
+			s.reserved += more
+		}
 		for step, values := range s.columns.of(groups.members[at.group], alive, at.span) {
 			switch v := &out[step-at.first]; {
 			case len(values) == 0:

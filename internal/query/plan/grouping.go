@@ -94,7 +94,7 @@ type groups[T any] struct {
 // find returns the position of the group with a key.
 func (g *groups[T]) find(key uint64) (group int, found bool) { return g.numbers.Find(kernel.Hash{key}) }
 
-// groupsOf returns the groups of all. Callers may reorder their members, but must not change a single one.
+// groupsOf returns the groups of all. A group of one member may lie in all itself, so callers must not write to it.
 func groupsOf[T any](all []T, keys []uint64) groups[T] {
 	g := groups[T]{numbers: kernel.NewNumbering(len(all))}
 	numbers, sizes := make([]uint32, len(all)), make([]uint32, len(all))

@@ -140,8 +140,8 @@ func (m match) pair(ctx context.Context, t *task, many []row, partners groups[ro
 				bytes += rowBytes + int(p.many.Labels.ByteSize()) + valueBytes*p.life().count()
 			}
 		}
-		if bytes >= maxOwedBytes {
-			err, bytes = cmp.Or(ctx.Err(), t.reserve(bytes)), 0
+		if err = ctx.Err(); err == nil && bytes >= maxOwedBytes {
+			err, bytes = t.reserve(bytes), 0
 		}
 	}
 	return pairs, work, cmp.Or(err, t.reserve(bytes))

@@ -137,7 +137,8 @@ const widestTile = 1024
 // eachTile calls do for the tiles of groups on all cores. It passes the positions of the group's
 // rows that live in the tile. Tiles without any are left out.
 func eachTile[Scratch any](ctx context.Context, t *task, groups [][]row, do func(s *Scratch, at tile, alive []int) error) error {
-	const narrowest, maxTiles = 32, 8 // four cache lines of each row, but more of a long one
+	const narrowest = 32                                 // four cache lines of each row
+	maxTiles := 4 * t.plan.query.Source.Workers().Size() // of a group; more would only read its rows in shorter pieces
 	tiles, work := make([]tile, 0, len(groups)), 0
 	for g, rows := range groups {
 		life, values := livesOf(rows), stepsIn(rows)

@@ -12,9 +12,13 @@ import (
 // The memory of a series and of a value in Prometheus' form of a result, and in the response.
 const resultSeriesBytes, resultValueBytes = 1024, 48
 
+// minLentPoints is the size of a result from which Query.Points is worth the memory that it holds.
+const minLentPoints = 4096
+
 // valueOf returns the rows of the root as Prometheus' engine does.
 func (p *Plan) valueOf(rows []row) (parser.Value, error) {
-	if err := p.query.Take(resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*countValues(rows)); err != nil {
+	values := countValues(rows)
+	if err := p.query.Take(resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*values); err != nil {
 		return nil, err
 	}
 	at, s := p.root.steps, p.query.Statement
@@ -26,8 +30,12 @@ func (p *Plan) valueOf(rows []row) (parser.Value, error) {
 	}
 	slices.SortFunc(rows, byLabels)
 	matrix := make(upstream.Matrix, len(rows))
+	points := p.query.Points
+	if points == nil || values < minLentPoints {
+		points = func(n int) []upstream.FPoint { return make([]upstream.FPoint, n) }
+	}
 	for i := range rows {
-		matrix[i] = p.seriesOf(&rows[i], at)
+		matrix[i] = seriesOf(&rows[i], at, points)
 	}
 	return matrix, nil
 }
@@ -44,12 +52,10 @@ func appendVector(dst upstream.Vector, rows []row, step int, time int64) upstrea
 	return dst
 }
 
-func (p *Plan) seriesOf(r *row, at steps) upstream.Series {
+func seriesOf(r *row, at steps, points func(n int) []upstream.FPoint) upstream.Series {
 	s := upstream.Series{Metric: r.Labels}
-	if n := countValues([]row{{Values: r.Values}}); n > 0 && p.query.Points != nil {
-		s.Floats = p.query.Points(n)[:0]
-	} else {
-		s.Floats = slices.Grow(s.Floats, n)
+	if n := countValues([]row{{Values: r.Values}}); n > 0 {
+		s.Floats = points(n)[:0]
 	}
 	for i, v := range r.Values {
 		if !kernel.IsMissing(v) {
