@@ -34,11 +34,17 @@ func (t *peerTransport) sendCommit(entry position) {
 // acknowledged the entry. The answer does not matter: the library repeats the message.
 func (t *peerTransport) tellCommit(to Member) {
 	entry := t.announced.Load()
-	if entry == nil || t.over() != nil || !t.group.gate.isOpen() || !t.group.progress.tell(to.Replica, *entry) {
+	if entry == nil || !t.mayAnnounce() || !t.group.progress.tell(to.Replica, *entry) {
 		return
 	}
 	args := raft.AppendEntriesRequest{Term: entry.term, PrevLogEntry: entry.index, PrevLogTerm: entry.term, LeaderCommitIndex: entry.index}
 	if l, err := t.appendLetter(to.serverID(), &args); err == nil {
 		t.messenger.Send(to.Node, l.lane, l.message, l.timeout, func([]byte, error) {})
 	}
+}
+
+// mayAnnounce is mayAppend without a wait. An announcement restarts a member's election timer, so
+// a leader that yields makes none (PROTOCOL 45).
+func (t *peerTransport) mayAnnounce() bool {
+	return t.over() == nil && t.group.gate.isOpen() && !t.group.yield.active.Load()
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate"
 )
 
@@ -26,5 +28,21 @@ func TestAllReplicasOfTheMetadataApplyAnEntryWithoutWaitingForATimer(t *testing.
 		for _, n := range meta.nodes {
 			wantLines(t, n.ledger, slices.Repeat([]string{"a"}, pipelineDepth+1)...)
 		}
+	})
+}
+
+func TestProtocol45ALeaderThatYieldsAnnouncesNoCommit(t *testing.T) {
+	whenQuiet(t, func(t *testing.T, c *cluster, leader *node) {
+		propose(t, leader.group, "b")
+		synctest.Wait()
+		announcements := func(yields bool) int {
+			leader.group.yield.active.Store(yields)
+			before := c.network.count(askAppend)
+			require.NotZero(t, leader.group.giveReadIndex(c.nodes[0].member, leader.group.Status().Term))
+			synctest.Wait()
+			return c.network.count(askAppend) - before
+		}
+		require.Zero(t, announcements(true))
+		require.Equal(t, 2, announcements(false))
 	})
 }
