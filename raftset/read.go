@@ -11,6 +11,10 @@ import (
 // ConfirmRead began. It returns the term in which this replica led. Errors are
 // those of Propose.
 //
+// A caller whose reads must never go back checks after its read that the replica
+// is still in that term. Otherwise it may have seen an entry that a later leader
+// has committed, and does not show yet.
+//
 // The steps must come in this order (PROTOCOL 24). First, an entry of this term
 // has been applied, which brings everything that earlier leaders acknowledged.
 // Then a quorum answers a message that was sent after the call began, or its

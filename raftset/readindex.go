@@ -22,16 +22,16 @@ const (
 	lagPause = 250 * time.Millisecond
 )
 
-// ConfirmReads confirms reads of several replicas of one host, whether they lead or follow. If a
-// result is true, a read of that replica's state machine is linearizable, as after ConfirmRead. All
-// of them together take one round trip and no goroutine (PROTOCOL 24).
+// ConfirmReads confirms reads of several replicas of one host, whether they lead or follow. It
+// returns the term of each confirmation, which means the same as that of ConfirmRead, or 0. All of
+// them together take one round trip and no goroutine (PROTOCOL 24).
 //
 // It gives up early, and names no reason: the caller then asks the set's leader for ConfirmRead. A
-// replica that has cost a wait in vain is false at once for a while.
-func ConfirmReads(ctx context.Context, groups []*Group) []bool {
-	confirmed := make([]bool, len(groups))
+// replica that has cost a wait in vain gets 0 at once for a while.
+func ConfirmReads(ctx context.Context, groups []*Group) (terms []uint64) {
+	terms = make([]uint64, len(groups))
 	if len(groups) == 0 {
-		return confirmed
+		return terms
 	}
 	host, reads := groups[0].host, make([]indexedRead, len(groups))
 	questions := make([]question, 0, 2*len(groups))
@@ -50,9 +50,11 @@ func ConfirmReads(ctx context.Context, groups []*Group) []bool {
 	wait.stop()
 	wait = patience{span: applyPatience}
 	for i := range reads {
-		confirmed[i] = reads[i].finish(ctx, &wait)
+		if reads[i].finish(ctx, &wait) {
+			terms[i] = reads[i].term
+		}
 	}
-	return confirmed
+	return terms
 }
 
 // indexedRead is the read of one replica in ConfirmReads.

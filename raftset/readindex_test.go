@@ -18,7 +18,7 @@ import (
 func (n *node) read(t *testing.T) (lines []string, took time.Duration) {
 	t.Helper()
 	began := time.Now()
-	if ConfirmReads(t.Context(), []*Group{n.group})[0] {
+	if ConfirmReads(t.Context(), []*Group{n.group})[0] != 0 {
 		lines = n.ledger.all()
 	}
 	return lines, time.Since(began)
@@ -76,7 +76,7 @@ func TestReadsOfManySetsShareTheirMessages(t *testing.T) {
 		}
 		synctest.Wait()
 		before := c.network.count(askTerms)
-		require.NotContains(t, ConfirmReads(t.Context(), groups), false)
+		require.NotContains(t, ConfirmReads(t.Context(), groups), uint64(0))
 		require.Equal(t, 2, c.network.count(askTerms)-before)
 	})
 }
@@ -273,10 +273,10 @@ func BenchmarkConfirmReads(b *testing.B) {
 	c := newCluster(b, inMemory)
 	follower, _ := c.followers(c.leader(b))
 	groups := []*Group{follower.group}
-	testwait.For(b, "a read", func() bool { return ConfirmReads(b.Context(), groups)[0] })
+	testwait.For(b, "a read", func() bool { return ConfirmReads(b.Context(), groups)[0] != 0 })
 	b.ReportAllocs()
 	for b.Loop() {
-		if !ConfirmReads(b.Context(), groups)[0] {
+		if ConfirmReads(b.Context(), groups)[0] == 0 {
 			b.Fatal("the read was left to the leader")
 		}
 	}

@@ -93,9 +93,12 @@ func (r *Replica) Pin(ctx context.Context, mode PinMode, deletions []wire.Number
 	case PinStale:
 		behind = r.lag()
 	case PinConfirmed:
-		if _, err := r.group.ConfirmRead(ctx); err != nil {
+		term, err := r.group.ConfirmRead(ctx)
+		if err != nil {
 			return nil, behind, r.classify(err)
 		}
+		view, err = r.viewIn(term)
+		return view, behind, err
 	}
 	open, err := r.shard.View()
 	if err != nil {
@@ -113,15 +116,26 @@ func PinOwn(ctx context.Context, open []*Replica) []View {
 		groups[i] = r.group
 	}
 	views := make([]View, len(open))
-	for i, confirmed := range raftset.ConfirmReads(ctx, groups) {
-		if !confirmed {
-			continue
-		}
-		if view, err := open[i].shard.View(); err == nil { // else it was closed meanwhile
-			views[i] = view
+	for i, term := range raftset.ConfirmReads(ctx, groups) {
+		if term != 0 {
+			views[i], _ = open[i].viewIn(term) // after an error, the leader is asked
 		}
 	}
 	return views
+}
+
+// viewIn takes the view of a read that was confirmed in a term. In a later term, the replica may have
+// applied an entry sooner than the new leader, whose next read would lack it (PROTOCOL 24).
+func (r *Replica) viewIn(term uint64) (View, error) {
+	view, err := r.shard.View()
+	if err != nil {
+		return nil, r.replaced(err)
+	}
+	if now, _ := r.group.Leadership(); now != term {
+		view.Close()
+		return nil, retry.Mark(quorate.Errorf(quorate.Unavailable, "set %v: term %d has ended during a read", r.set, term))
+	}
+	return view, nil
 }
 
 // lag returns how far the replica is behind its leader, as far as it knows.

@@ -283,7 +283,7 @@ func (s *simulation) confirm(ctx context.Context, r *replica, mayFollow bool) er
 	case readsFollowers:
 		return nil
 	default:
-		if mayFollow && raftset.ConfirmReads(ctx, []*raftset.Group{r.group})[0] {
+		if mayFollow && raftset.ConfirmReads(ctx, []*raftset.Group{r.group})[0] != 0 {
 			if _, leads := r.group.Leadership(); !leads {
 				s.count("reads at followers", 1)
 			}
