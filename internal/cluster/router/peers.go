@@ -229,6 +229,9 @@ func (r *Router) OwnReplica(set *metasvc.ReplicaSet) *replicas.Replica {
 	if err != nil || replica.ID() != member.Replica || !replica.IsSound() {
 		return nil
 	}
+	if r.hints.isSuspect(r.LeaderFromHere(set.ID)) { // the other members may know its successor
+		return nil
+	}
 	return replica
 }
 
