@@ -177,7 +177,7 @@ func (e *export) run(ctx context.Context) error {
 func (e *export) sendSpan(ctx context.Context, mint, maxt int64) error {
 	e.done = position{}
 	for lost := 0; ; lost++ {
-		err := e.readSpan(ctx, mint, maxt)
+		err := queryctx.Attempt(ctx, func(ctx context.Context) error { return e.readSpan(ctx, mint, maxt) })
 		if err == nil || lost == mostLostViews || !queryctx.IsLostView(err) || ctx.Err() != nil {
 			return err
 		}

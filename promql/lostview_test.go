@@ -2,6 +2,7 @@ package promql_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -45,6 +46,41 @@ func TestAQueryOutlivesTheNodesThatItReadsFrom(t *testing.T) {
 				t.Errorf("%s, %d nodes lost: %d %s after %d attempts", path, times, r.code, r.body, source.opened)
 			}
 			never(t, "queriers left open", s.store.opened.Load()-s.store.closed.Load())
+		}
+	}
+}
+
+// damagedFollower is a store whose own replica fails at its first read. Later reads go to the leader.
+type damagedFollower struct {
+	*store
+	leaderFails bool
+	opened      int
+}
+
+func (d *damagedFollower) IsSound() bool { return false }
+
+func (d *damagedFollower) Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+	d.failLate(nil)
+	if d.opened++; d.opened == 1 {
+		queryctx.Watch(ctx, d)
+	}
+	if d.opened == 1 || d.leaderFails {
+		d.failLate(errors.New("damaged bytes"))
+	}
+	return d.store.Querier(ctx, tenant, mint, maxt)
+}
+
+func TestAQueryThatFindsDamageAtAFollowerReadsTheLeaderOnce(t *testing.T) {
+	for _, path := range []string{"/api/v1" + reads[0], "/api/v1" + reads[1], "/federate?match[]=up", "/api/v1/export?match[]=up&start=1700000000&end=1700000000"} {
+		for leaderFails, code := range map[bool]int{false: http.StatusOK, true: http.StatusInternalServerError} {
+			var source *damagedFollower
+			s := serve(t, func(c *promql.Config) {
+				source = &damagedFollower{store: c.Queryable.(*store), leaderFails: leaderFails}
+				c.Queryable = source
+			})
+			if r := s.get(t, path); r.code != code || source.opened != 2 {
+				t.Errorf("%s, the leader fails: %t: %d %s after %d attempts", path, leaderFails, r.code, r.body, source.opened)
+			}
 		}
 	}
 }

@@ -358,11 +358,11 @@ func (s *share) evaluated() {
 const mostLostViews = 3
 
 // repeat makes attempts at a query, until there is enough memory, and when a node that was
-// read from has gone: another has the same samples. A failed attempt must have closed what
-// it had opened.
+// read from has gone or is damaged: another has the same samples. A failed attempt must have
+// closed what it had opened.
 func (s *share) repeat(ctx context.Context, attempt func(context.Context) error) error {
 	for lost := 0; ; {
-		err := attempt(ctx)
+		err := queryctx.Attempt(ctx, attempt)
 		if refused := s.overLimit(); refused != nil {
 			return refused
 		}

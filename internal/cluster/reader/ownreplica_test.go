@@ -1,7 +1,10 @@
 package reader
 
 import (
+	"context"
+	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,7 +14,10 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/fitness"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // writtenRig returns a rig whose sets have 20 samples, and a node that does not lead the first set.
@@ -68,6 +74,9 @@ func TestAFollowerLeavesItsSetToTheLeader(t *testing.T) {
 				Fitness: func(quorate.NodeID) fitness.Level { return fitness.Impaired },
 			})
 		},
+		"if its leader did not answer": func(r *replicatedRig, n *testNode) {
+			require.Error(r.t, n.router.NoAnswer(r.t.Context(), r.leaderOf(r.sets[0]), context.DeadlineExceeded))
+		},
 		"if it has stopped": func(r *replicatedRig, n *testNode) {
 			require.NoError(r.t, r.groups[n.router.Self()][r.sets[0]].Close())
 		},
@@ -93,5 +102,66 @@ func TestSizesAreThoseOfTheLeaders(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 20, stats.NumSeries)
 		require.Greater(t, r.network.called(router.MethodStats), before)
+	})
+}
+
+// stalling is a context that calls a function when it is asked for its error.
+type stalling struct {
+	context.Context //nolint:containedctx // it is one
+	stall           func()
+}
+
+func (s stalling) Err() error {
+	s.stall()
+	return s.Context.Err()
+}
+
+// The read stalls after the first set is confirmed, when it gives up on the second.
+func TestProtocol24AViewIsOfTheTermOfItsConfirmation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r, follower := writtenRig(t)
+		self, own := follower.router.Self(), make([]*replicas.Replica, len(r.sets))
+		for i, set := range r.sets {
+			var err error
+			own[i], err = follower.replicas.Get(set)
+			require.NoError(t, err)
+		}
+		view := replicas.PinOwn(t.Context(), own[:1])[0]
+		require.NotNil(t, view)
+		view.Close()
+		for _, node := range r.nodes {
+			if node != self {
+				require.NoError(t, r.groups[node][r.sets[1]].Close())
+			}
+		}
+		views := replicas.PinOwn(stalling{t.Context(), sync.OnceFunc(func() {
+			require.NoError(t, r.groups[r.leaderOf(r.sets[0])][r.sets[0]].TransferLeadership(t.Context(), own[0].ID()))
+			testwait.For(t, "the next term", func() bool { return r.leaderOf(r.sets[0]) == self })
+		})}, own)
+		require.Equal(t, self, r.leaderOf(r.sets[0]), "the read has not stalled; the test shows nothing")
+		require.Equal(t, []replicas.View{nil, nil}, views)
+	})
+}
+
+func TestAnAttemptThatFindsDamageAtAFollowerHasLostItsView(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r, follower := writtenRig(t)
+		replica, err := follower.replicas.Get(r.sets[0])
+		require.NoError(t, err)
+		doubted := false
+		replica.DoubtBy(func() bool { return doubted })
+		isLost := func(findsDamage bool) bool {
+			return queryctx.IsLostView(queryctx.Attempt(t.Context(), func(ctx context.Context) error {
+				q, err := follower.Querier(ctx, r.tenant, r.start, r.start+hour-1)
+				require.NoError(t, err)
+				doubted = findsDamage
+				return errors.Join(errors.New("a failed read"), q.Close())
+			}))
+		}
+		require.False(t, isLost(false))
+		require.True(t, isLost(true))
+		require.False(t, isLost(true), "it has read the leader")
 	})
 }

@@ -242,6 +242,7 @@ func (p *pinning) pinOwn(ctx context.Context, wants []*want) (left []*want) {
 	for i, view := range replicas.PinOwn(ctx, own) {
 		if w := wants[i]; view != nil {
 			w.take(p.reader.engine.Open(view), p.reader.router.Self(), replicas.Lag{})
+			queryctx.Watch(ctx, own[i])
 		} else {
 			w.nodes, left = p.search(w), append(left, w)
 		}

@@ -2,7 +2,7 @@ package queryctx
 
 import "errors"
 
-// lostView is the error of a read whose view was on a node that is gone.
+// lostView is the error of a read whose view was on a node that is gone, or of a damaged replica.
 type lostView struct{ error }
 
 func (e lostView) Unwrap() error { return e.error }
