@@ -42,6 +42,10 @@ func sizeOf(data any) int {
 		size += int(ls.ByteSize()) + label*ls.Len() + sample*(samples+1)
 	}
 	switch list := data.(type) {
+	case []string:
+		for _, text := range list {
+			size += len(text) + len(`"",`)
+		}
 	case []labels.Labels:
 		for i := range list {
 			add(list[i], 0)

@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"encoding/binary"
 	"iter"
+	"runtime"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -116,6 +117,21 @@ func (c *catalog) name(id uint32) string { return c.names[c.label(id).name].text
 
 // value returns the value of a label. It aliases the slab, which keeps it.
 func (c *catalog) value(id uint32) string { return textOf(c.label(id).value.bytes(c.slab)) }
+
+// prefetch brings the values of some labels into the processor's cache. Its loops are short, as in eachIDs.
+func (c *catalog) prefetch(ids []uint32) {
+	var places [2 * idsAtOnce]slabPos
+	var sum byte
+	for some := range slices.Chunk(ids, len(places)) {
+		for i, id := range some {
+			places[i] = c.label(id).value
+		}
+		for _, at := range places[:len(some)] {
+			sum += at.from(c.slab)[0]
+		}
+	}
+	runtime.KeepAlive(sum) // or the compiler would drop the loads
+}
 
 // appendCanonical appends the canonical labels of a series.
 func (c *catalog) appendCanonical(dst []byte, ref uint32) []byte {

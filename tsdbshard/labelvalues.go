@@ -43,8 +43,11 @@ func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints 
 	}
 	first := smallest{limit: limitOf(hints)}
 	first.values = make([]string, 0, min(len(ids), first.limit))
-	for _, id := range ids {
-		first.add(r.tv.view.value(id))
+	for some := range slices.Chunk(ids, listsAtOnce) {
+		r.tv.view.prefetch(some)
+		for _, id := range some {
+			first.add(r.tv.view.value(id))
+		}
 	}
 	return first.sorted(), nil
 }

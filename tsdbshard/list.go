@@ -88,6 +88,7 @@ type lister struct {
 	gatherer gatherer
 	images   []image
 	parts    []part
+	ids      []uint32
 	labels   []listedLabel // of the previous series, which shares most labels with the next
 }
 
@@ -101,21 +102,37 @@ type listedLabel struct {
 func (l *lister) list(b *listedBlock) error {
 	b.page.Reset()
 	l.images, l.labels = l.view.liveImages(l.images[:0], b.series), l.labels[:0]
-	for i, ids := range l.view.eachIDs(b.series) {
-		some, err := l.hasSamples(b.series[i], &l.images[i])
+	live := b.series[:0]
+	for i, ref := range b.series {
+		some, err := l.hasSamples(ref, &l.images[i])
 		if err != nil {
 			return err
 		}
 		if some {
-			l.write(ids, &b.page)
-		}
-		if b.page.IsFull() {
-			b.series = b.series[i+1:]
-			return nil
+			live = append(live, ref)
 		}
 	}
-	b.series = nil
+	for b.series = live; len(b.series) > 0 && !b.page.IsFull(); {
+		b.series = b.series[l.writeSome(b.series[:min(len(b.series), idsAtOnce)], &b.page):]
+	}
 	return nil
+}
+
+// writeSome writes up to idsAtOnce series until the page is full, and returns their number. It loads
+// their labels side by side, because most of the time goes into waiting for memory.
+func (l *lister) writeSome(refs []uint32, page *listing.Page) (written int) {
+	var ends [idsAtOnce]int
+	l.ids = l.ids[:0]
+	for i, ids := range l.view.eachIDs(refs) {
+		l.ids = append(l.ids, ids...)
+		ends[i] = len(l.ids)
+	}
+	l.view.prefetch(l.ids)
+	for start := 0; written < len(refs) && !page.IsFull(); written++ {
+		l.write(l.ids[start:ends[written]], page)
+		start = ends[written]
+	}
+	return written
 }
 
 func (l *lister) write(ids []uint32, page *listing.Page) {

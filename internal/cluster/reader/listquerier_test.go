@@ -12,9 +12,11 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testsize"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // variable is what a dashboard asks to fill a menu.
@@ -175,6 +177,44 @@ func BenchmarkVariables(b *testing.B) {
 			for b.Loop() {
 				q := v.open(queryctx.ForLists(ctx), b, r)
 				v.read(b, q)
+				require.NoError(b, q.Close())
+			}
+		})
+	}
+}
+
+// BenchmarkLongLists reads 120 sealed buckets without the cache. Each has 20 pods, which live for seven.
+func BenchmarkLongLists(b *testing.B) {
+	const buckets = 120
+	r, start := newRig(b), now.Truncate(time.Hour).UnixMilli()-(buckets+2)*hour
+	r.keep(b)
+	for n := range int64(buckets) {
+		from := start + n*hour
+		r.planShards(b, 1, quorate.TimeRange{Start: from, End: from + hour}, wire.ShardHashVersion, 1)
+		var all []metric
+		for i := range int64(400) {
+			pod := fmt.Sprintf("service-%d-7d9f8c6b5-%d", i%20, (n+i%20)/7)
+			all = append(all, metric{labels.FromStrings("__name__", fmt.Sprint("m", i/20), "job", fmt.Sprint(i%4), "pod", pod), []float{{from + 1, 1}}})
+		}
+		r.mustWrite(b, all...)
+		r.seal(b, from)
+	}
+	v, ctx := variable{start: start, end: at(0)}, queryctx.ForLists(queryctx.WithoutCache(b.Context()))
+	for name, list := range map[string]func(*querier) error{
+		"values": func(q *querier) error {
+			_, _, err := q.LabelValues(ctx, "pod", nil)
+			return err
+		},
+		"series": func(q *querier) error {
+			_, err := q.List(ctx, &storage.SelectHints{Start: v.start, End: v.end}, [][]*labels.Matcher{{named("m0")}}, func(*listing.Page) error { return nil })
+			return err
+		},
+	} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				q := v.open(ctx, b, r)
+				require.NoError(b, list(q.(*querier)))
 				require.NoError(b, q.Close())
 			}
 		})
