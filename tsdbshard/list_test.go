@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -112,6 +113,32 @@ func TestListsAreThoseOfTheMatchingSeries(t *testing.T) {
 			check(series, got, err)
 		}
 	}
+}
+
+// A page is full after 20 of these series. Every third has no sample in the range.
+func TestAListOfLongSeriesContinuesOnTheNextPage(t *testing.T) {
+	r, b := newRig(t, t.TempDir(), openRange(0, 100)), batchOf(1, 1)
+	var want, got []string
+	for i := range listedSeries + 50 {
+		b.float(canonical("__name__", "m", "i", fmt.Sprint(i), "long", strings.Repeat("\x01", 2200)), int64(1+i%3), 1)
+		if i%3 != 0 {
+			want = append(want, fmt.Sprint(i))
+		}
+	}
+	r.write(&b.Batch)
+	v := r.view()
+	defer v.Close()
+	matchers := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "__name__", "m")}
+	require.NoError(t, v.List(t.Context(), 1, 2, 3, matchers, workers.New(2), func(page *listing.Page) error {
+		var listed []map[string]string
+		err := json.Unmarshal([]byte("["+string(page.Text)+"]"), &listed)
+		require.Less(t, len(listed), idsAtOnce)
+		for _, ls := range listed {
+			got = append(got, ls["i"])
+		}
+		return err
+	}))
+	require.Equal(t, want, got)
 }
 
 func BenchmarkListsOfTargets(b *testing.B) {
