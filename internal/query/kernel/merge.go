@@ -196,16 +196,25 @@ func (m *merging) series(group int) (Series, error) {
 // Join returns the answer from the results of several places, and may share their memory. No two of
 // them may have the same series at the same step, and no series may Collide.
 func (p *Plan) Join(ctx context.Context, w *workers.Pool, places []*Result, room Room) (*Answer, error) {
-	all, err := gather(ctx, places, room)
-	if err != nil {
-		return nil, err
-	}
-	answer, bounds := &Answer{Series: make([]Series, len(all.groups))}, all.blocks()
+	answer := new(Answer)
 	for _, r := range places {
 		answer.Samples.Add(r.Samples)
 		answer.Warnings.Merge(r.Warnings)
 		answer.Notes.Add(r.Notes)
 	}
+	if len(places) == 1 && places[0].isFinal() {
+		if err := room.Reserve(len(places[0].Rows) * rowBytes); err != nil {
+			return nil, err
+		}
+		answer.Series = places[0].series()
+		return answer, nil
+	}
+	all, err := gather(ctx, places, room)
+	if err != nil {
+		return nil, err
+	}
+	bounds := all.blocks()
+	answer.Series = make([]Series, len(all.groups))
 	var notes atomic.Uint32
 	err = workers.Each(ctx, w, len(bounds)-1, func() (func(int) error, error) {
 		m := merging{gathered: all, memory: rowMemory{aggregation: p.Aggregation, room: room}}

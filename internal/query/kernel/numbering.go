@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
 )
 
 // Hash identifies some labels.
@@ -18,14 +19,16 @@ func (h Hash) appendTo(b []byte) []byte {
 // Numbering numbers hashes from 0, in the order of their appearance. It is a table with linear
 // probing, about four times as fast as a map, which would hash them again. The zero value is empty.
 type Numbering struct {
-	hashes []Hash   // by number
-	slots  []uint32 // numbers plus 1; at most half are used
+	hashes   []Hash   // by number
+	slots    []uint32 // numbers plus 1; at most half are used
+	expected int
 }
 
-// NewNumbering returns a numbering with memory for n hashes.
-func NewNumbering(n int) Numbering {
-	return Numbering{hashes: make([]Hash, 0, n), slots: make([]uint32, 2<<bits.Len(uint(n)))}
-}
+// NewNumbering returns a numbering for about n hashes. Many rows often have few groups, so it takes
+// their memory only when it has more than fewHashes.
+func NewNumbering(n int) Numbering { return Numbering{expected: n} }
+
+const fewHashes = 64
 
 // Len returns how many hashes have a number.
 func (t *Numbering) Len() int { return len(t.hashes) }
@@ -72,7 +75,11 @@ func (t *Numbering) Add(h Hash) (number int, known bool) {
 }
 
 func (t *Numbering) grow() {
-	t.slots = make([]uint32, max(4*len(t.slots), 64))
+	n := max(2*len(t.hashes), t.expected, fewHashes)
+	if len(t.slots) == 0 {
+		n = min(n, fewHashes)
+	}
+	t.hashes, t.slots = slices.Grow(t.hashes, n-len(t.hashes)), make([]uint32, 2<<bits.Len(uint(n-1)))
 	for i, h := range t.hashes {
 		*t.slotOf(h) = uint32(i + 1)
 	}

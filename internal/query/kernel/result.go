@@ -35,6 +35,27 @@ func (r *Result) HasHistograms() bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Histograms != nil })
 }
 
+// isFinal reports whether each row is a whole group, and has its final floats.
+func (r *Result) isFinal() bool {
+	for i := range r.Rows {
+		if row := &r.Rows[i]; !row.isPlain() || row.Histograms != nil {
+			return false
+		}
+	}
+	return !r.repeatsLabels
+}
+
+// series returns the rows of a final result that have a value.
+func (r *Result) series() []Series {
+	all := make([]Series, 0, len(r.Rows))
+	for _, row := range r.Rows {
+		if row.cut(row.span()); row.Steps() > 0 {
+			all = append(all, Series{Labels: row.Labels, First: r.First + row.First, Values: row.Values})
+		}
+	}
+	return all
+}
+
 // Bytes returns the memory of the result without its states.
 func (r *Result) Bytes() int {
 	bytes := len(r.Filled) + noteBytes*len(r.stepNotes)
