@@ -30,7 +30,7 @@ func TestUpstreamPromQLSuiteThroughAMixedCluster(t *testing.T) {
 	}
 	peers := []string{testport.FreeAddress(t), testport.FreeAddress(t), testport.FreeAddress(t)}
 	s := testserver.Settings(t.TempDir())
-	s.Buckets.Shards, s.Buckets.Replicas = 3, 2 // so this node leads a set, follows one, and lacks one
+	s.Buckets.Shards, s.Buckets.Replicas = 3, 2                                  // so this node leads a set, follows one, and lacks one
 	s.Buckets.Span, s.Buckets.Retention = 365*24*time.Hour, 100*365*24*time.Hour // the suite's samples begin at the epoch
 	s.Peer.Listen, s.Cluster.Join, s.Cluster.Expect, s.NodeName = peers[0], strings.Join(peers, ","), 3, "node-1"
 	for i, peer := range peers[1:] {
