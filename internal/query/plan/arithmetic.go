@@ -110,5 +110,5 @@ func dropNames(ctx context.Context, t *task, rows []row) ([]row, error) {
 	if !dropped {
 		return rows, nil
 	}
-	return distinct(ctx, t, rows, never)
+	return distinct(ctx, t, rows)
 }

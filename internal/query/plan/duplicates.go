@@ -68,17 +68,17 @@ func allDiffer(keys []uint64) bool {
 	return true
 }
 
-// distinct merges rows with equal labels. known is the first step with other duplicates, or never:
-// Prometheus reports the earliest.
-func distinct(ctx context.Context, t *task, rows []row, known int) ([]row, error) {
+// distinct merges rows with equal labels.
+func distinct(ctx context.Context, t *task, rows []row) ([]row, error) {
 	keys := make([]uint64, len(rows))
 	for i := range rows {
 		keys[i] = rows[i].Labels.Hash()
 	}
-	return distinctBy(ctx, t, rows, keys, known)
+	return distinctBy(ctx, t, rows, keys, never)
 }
 
 // distinctBy is distinct for a caller that has hashed the labels, while they were in the processor's cache.
+// known is the first step with other duplicates, or never: Prometheus reports the earliest.
 func distinctBy(ctx context.Context, t *task, rows []row, keys []uint64, known int) ([]row, error) {
 	if allDiffer(keys) {
 		return rows, duplicatesAt(known)

@@ -66,7 +66,7 @@ func (o infoJoin) evaluate(ctx context.Context, t *task, in [][]row) ([]row, err
 	if err != nil {
 		return nil, err
 	}
-	return distinct(ctx, t, slices.Concat(append(joined, out)...), never)
+	return distinct(ctx, t, slices.Concat(append(joined, out)...))
 }
 
 func allMatch(matchers []*labels.Matcher, value string) bool {

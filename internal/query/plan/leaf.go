@@ -131,7 +131,7 @@ func (l *leaf) metricByMetric(ctx context.Context, t *task) (all []row, err erro
 		}
 		all = append(all, rows...)
 	}
-	return distinct(ctx, t, all, never)
+	return distinct(ctx, t, all)
 }
 
 // isNoCounter reports whether Prometheus notes that a function's metric is not named like a counter.

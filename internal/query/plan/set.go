@@ -25,7 +25,7 @@ func (o setOperation) evaluate(ctx context.Context, t *task, in [][]row) ([]row,
 	if err != nil || len(rest) == 0 {
 		return left, err
 	}
-	return distinct(ctx, t, slices.Concat(left, rest), never)
+	return distinct(ctx, t, slices.Concat(left, rest))
 }
 
 // filter returns rows at the steps at which they have a partner, or at those at which they have none.

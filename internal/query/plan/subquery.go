@@ -59,7 +59,7 @@ func (o overSubquery) evaluate(ctx context.Context, t *task, in [][]row) ([]row,
 		}
 		out[i].Labels = withoutName(out[i].Labels)
 	}
-	return distinct(ctx, t, out, never)
+	return distinct(ctx, t, out)
 }
 
 // counted returns how many samples count for all windows, given those of all steps of the subquery.
