@@ -148,10 +148,10 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	// Kernels read samples twice that windows on both sides of a border share, and none
 	// for what the result cache knows. For some functions Prometheus' engine reads
 	// histograms without their buckets. One side of a join may narrow the other.
-	narrowed := got.narrowed && got.samples <= want.samples
 	if subqueries := len(isSubquery.FindAllString(q.text, 2)); subqueries > 1 || subqueries == 1 && q.start != q.end {
 		got.samples = want.samples // the plan only estimates them for several windows
 	}
+	narrowed := got.narrowed && got.samples <= want.samples
 	padded := got.samples > want.samples && readsHistograms.MatchString(q.text) // kernels count empty buckets too
 	if !a.uncounted && !narrowed && !padded && !strings.Contains(q.text, "histogram_count") && (got.samples != want.samples || got.read < want.read) {
 		t.Errorf("%s: took %d samples and read %d, want %d and %d", where, got.samples, got.read, want.samples, want.read)
