@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/query/workers"
@@ -16,11 +18,16 @@ import (
 // Rules and dashboards select almost the same series again and again. To read their labels takes as
 // long as to read an hour of their samples. So the memo of a storage keeps what an evaluation has derived
 // from the labels of each series. That never changes, so no write or deletion invalidates it.
+//
+// The selectors of a metric share one entry, since panels often differ only in a filter. A selector gets
+// an entry of its own if the metric's has overflowed, or is so much larger that adding to it would not pay.
 const (
 	// minCachedSeries is the number of series from which an evaluation uses the memo.
 	minCachedSeries = 16
 	// maxCachedBytes bounds an entry of the memo. A larger selection is cached in part.
 	maxCachedBytes = 4 << 20
+	// maxSharedRatio is how many times as many series as a selection has a shared entry may have.
+	maxSharedRatio = 8
 	// cachedSeriesBytes is the memory of a cachedSeries, without what its value points to.
 	cachedSeriesBytes = 32
 )
@@ -33,7 +40,7 @@ type cachedSeries[T any] struct {
 // cacheEntry is an entry of the memo. It never changes.
 type cacheEntry[T any] struct {
 	series []cachedSeries[T] // ascending
-	full   bool
+	full   bool              // a shared entry then has no series
 }
 
 // cacheFill bounds what all caches of an evaluation collect together.
@@ -54,9 +61,10 @@ func (f *cacheFill) accepts() bool { return f.bytes.Load() < 3*maxCachedBytes &&
 
 // seriesCache has one kind of value for the series of an evaluation. A nil cache has none.
 type seriesCache[T any] struct {
-	of   *Evaluation
-	key  selection.Key
-	fill *cacheFill
+	of     *Evaluation
+	key    selection.Key
+	shared bool // among the selectors of a metric
+	fill   *cacheFill
 	cacheEntry[T]
 	addedBytes atomic.Int64
 
@@ -76,17 +84,33 @@ func (e *Evaluation) memoPattern(names []string, except bool) string {
 	for _, name := range names {
 		pattern = cursor.AppendBytes(pattern, name)
 	}
-	for _, m := range e.Plan.Matchers { // these only keep selectors from displacing each other's series
-		pattern = append(append(append(pattern, m.Name...), byte(m.Type)), m.Value...)
-	}
 	return string(pattern)
+}
+
+// memoKey returns the key of an entry, which may be shared. Its matchers only keep selectors from displacing each other's series.
+func (e *Evaluation) memoKey(kind, pattern string, shared bool) selection.Key {
+	key := strconv.AppendBool(append(make([]byte, 0, 256), pattern...), shared)
+	for _, m := range e.Plan.Matchers {
+		if !shared || m.Name == model.MetricNameLabel {
+			key = append(append(append(key, m.Name...), byte(m.Type)), m.Value...)
+		}
+	}
+	return selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: string(key)}
 }
 
 // newSeriesCache returns the cache of a kind of value, which may depend on what the pattern names.
 func newSeriesCache[T any](e *Evaluation, kind, pattern string, fill *cacheFill) *seriesCache[T] {
-	c := &seriesCache[T]{of: e, fill: fill, key: selection.Key{Tenant: e.Tenant, Name: noLabelName + kind, Pattern: pattern}}
-	c.cacheEntry, _ = e.Memo.Get(c.key).(cacheEntry[T])
+	c := &seriesCache[T]{of: e, fill: fill}
+	c.open(kind, pattern, true)
+	if c.full || len(c.series) > maxSharedRatio*len(e.Series) {
+		c.open(kind, pattern, false)
+	}
 	return c
+}
+
+func (c *seriesCache[T]) open(kind, pattern string, shared bool) {
+	c.key, c.shared = c.of.memoKey(kind, pattern, shared), shared
+	c.cacheEntry, _ = c.of.Memo.Get(c.key).(cacheEntry[T])
 }
 
 // cursor returns a cursor for another worker.
@@ -116,21 +140,28 @@ func (c *seriesCache[T]) save() {
 	if len(all) <= hits/64 { // so few misses cost less than a new entry
 		return
 	}
-	if all = slices.Concat(c.series, all); len(all) > 2*len(c.of.Series) { // most have ended
+	if all = slices.Concat(c.series, all); !c.shared && len(all) > 2*len(c.of.Series) { // most have ended
 		all = slices.Clone(slices.DeleteFunc(all, func(s cachedSeries[T]) bool {
 			_, selected := slices.BinarySearch(c.of.Series, s.series)
 			return !selected
 		}))
 	}
 	slices.SortFunc(all, func(a, b cachedSeries[T]) int { return cmp.Compare(a.series, b.series) })
-	entry, bytes := cacheEntry[T]{series: all}, 0
-	for i := range all {
-		if bytes += int(all[i].bytes); bytes >= maxCachedBytes {
-			entry = cacheEntry[T]{slices.Clone(all[:i+1]), true}
-			break
-		}
+	entry, bytes := entryOf(all)
+	if entry.full && c.shared {
+		entry.series, bytes = nil, 0
 	}
 	c.of.Memo.Put(c.key, entry, bytes)
+}
+
+// entryOf returns an entry with as many of some ascending series as fit, and its memory.
+func entryOf[T any](series []cachedSeries[T]) (_ cacheEntry[T], bytes int) {
+	for i := range series {
+		if bytes += int(series[i].bytes); bytes >= maxCachedBytes {
+			return cacheEntry[T]{slices.Clone(series[:i+1]), true}, bytes
+		}
+	}
+	return cacheEntry[T]{series: series}, bytes
 }
 
 // cacheCursor reads and extends a cache for one worker. Ascending series are fastest.

@@ -67,10 +67,31 @@ func TestOnlyTheLabelsOfNewSeriesAreRead(t *testing.T) {
 		require.Zero(t, p.readsOf(t, plan, 1, 100, 1300))
 		require.Equal(t, all, p.readsOf(t, plan, 2, 0, 1200), "another tenant has other series")
 
+		p.readsOf(t, plan, 2, 1700, 1840) // too few for the metric's entry
 		before := p.lastBytes
-		p.readsOf(t, plan, 2, 1900, 2000)
+		p.readsOf(t, plan, 2, 1980, 2000)
 		require.Less(t, p.lastBytes, before/5, "series that have ended are dropped")
 	}
+}
+
+// selecting returns a plan for a metric with a filter.
+func selecting(metric, pod string) Plan {
+	return Plan{Matchers: []*labels.Matcher{
+		labels.MustNewMatcher(labels.MatchEqual, "__name__", metric), labels.MustNewMatcher(labels.MatchNotEqual, "pod", pod),
+	}}
+}
+
+func TestTheSelectorsOfAMetricShareTheirLabels(t *testing.T) {
+	p := newCachedPods(2000)
+	require.Positive(t, p.readsOf(t, selecting("up", "a"), 1, 0, 1000))
+	require.Zero(t, p.readsOf(t, selecting("up", "b"), 1, 100, 900))
+	require.Positive(t, p.readsOf(t, selecting("up", "c"), 1, 1000, 1300))
+	require.Zero(t, p.readsOf(t, selecting("up", "a"), 1, 0, 1000), "other series displace none")
+	require.Len(t, p.entries, 1)
+
+	require.Positive(t, p.readsOf(t, selecting("up", "d"), 1, 1500, 1520))
+	require.Zero(t, p.readsOf(t, selecting("up", "d"), 1, 1500, 1520))
+	require.Len(t, p.entries, 2, "a small selection does not copy the large entry")
 }
 
 func TestALargeSelectionIsCachedInPart(t *testing.T) {
@@ -80,6 +101,8 @@ func TestALargeSelectionIsCachedInPart(t *testing.T) {
 		p.pods[i].group = long
 	}
 	all := p.readsOf(t, Plan{}, 1, 0, 100)
+	require.Zero(t, p.lastBytes, "the metric's entry has overflowed")
+	require.Equal(t, all, p.readsOf(t, Plan{}, 1, 0, 100))
 	require.InEpsilon(t, maxCachedBytes, p.lastBytes, 0.02)
 	require.Equal(t, all-fitting, p.readsOf(t, Plan{}, 1, 0, 100))
 
