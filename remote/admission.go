@@ -191,11 +191,13 @@ func (h *Handler) awaitFlushes(ctx context.Context) error {
 }
 
 func (a *admission) shed(ctx context.Context, why string) error {
-	if a.class == classBacklog {
-		writepath.MarkDeferred(ctx)
-	}
 	a.handler.metrics.shed[a.class].Inc()
-	return quorate.Errorf(quorate.Unavailable, "the node is overloaded with %s requests: %s; retry later", a.class, why)
+	err := quorate.Errorf(quorate.Unavailable, "the node is overloaded with %s requests: %s; retry later", a.class, why)
+	if a.class != classBacklog {
+		return err
+	}
+	writepath.MarkDeferred(ctx)
+	return shedBacklogError{err}
 }
 
 func (a *admission) end() {

@@ -8,6 +8,12 @@ import (
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 )
 
+// shedBacklogError marks the error of a request that was shed as a backlog.
+type shedBacklogError struct{ error }
+
+// Unwrap returns the error.
+func (e shedBacklogError) Unwrap() error { return e.error }
+
 // noteRetry reports a request that its sender has to repeat. The standby of an HA pair does not count,
 // since the other server delivers its samples.
 func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
@@ -15,6 +21,7 @@ func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
 		return
 	}
 	if code := status(err); code == http.StatusTooManyRequests || code >= http.StatusInternalServerError {
-		h.config.Retry(ctx, tenant)
+		_, backlog := errors.AsType[shedBacklogError](err)
+		h.config.Retry(ctx, tenant, backlog)
 	}
 }

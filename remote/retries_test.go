@@ -25,7 +25,7 @@ func TestOnlyRequestsThatSendersRepeatAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			told := false
-			h := &Handler{config: Config{Retry: func(context.Context, string) { told = true }}}
+			h := &Handler{config: Config{Retry: func(context.Context, string, bool) { told = true }}}
 			h.noteRetry(t.Context(), "acme", c.err)
 			require.Equal(t, c.want, told)
 		})

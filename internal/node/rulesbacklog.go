@@ -32,12 +32,12 @@ func (s *ruleService) newBacklogWatcher(o Options) *backlog.Watcher {
 }
 
 // noteRetry tells the watcher that a sender has to repeat a request.
-func (s *ruleService) noteRetry(ctx context.Context, name string) {
+func (s *ruleService) noteRetry(ctx context.Context, name string, old bool) {
 	if ctx.Value(ruleResults{}) != nil {
 		return
 	}
 	if tenant, found, err := s.meta.Client.Tenant(ctx, name); found && err == nil {
-		s.backlog.Shed(tenant.ID)
+		s.backlog.Shed(tenant.ID, old)
 	}
 }
 

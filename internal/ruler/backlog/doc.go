@@ -10,5 +10,7 @@
 // Each of these is a hold, which ends by itself. A node with holds reports them to all others once
 // a second. A healthy cluster exchanges no messages.
 //
+// A node that restarts during a long backlog goes on to expect it.
+//
 // Old samples alone start no hold. So neither an import nor the outage of one sender delays rules.
 package backlog

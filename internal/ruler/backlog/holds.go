@@ -19,6 +19,8 @@ const (
 	MaxSilence = 30 * time.Second
 	// maxHeadStart is how much older than an interruption the samples of its backlog may be.
 	maxHeadStart = time.Minute
+	// maxResumed is the age up to which a starting node awaits the samples that it expected when it stopped.
+	maxResumed = time.Hour
 )
 
 // hold says that samples from one time on are expected until another time.
@@ -86,30 +88,37 @@ func (s *senders) appended(now, oldest time.Time, failed bool) {
 }
 
 // shed notes a request that was rejected before its samples were read.
-func (s *senders) shed(now time.Time) {
+func (s *senders) shed(now time.Time, backlog bool) {
 	if now.Sub(s.shedding.ended) > maxBackoff {
 		s.shedding.began = now
 	}
 	s.shedding.ended = now
+	if backlog && !s.position.at(now).IsZero() { // it has not moved, although current samples may pass
+		s.position.until = now.Add(maxBackoff)
+	}
 	s.failed(now, earlier(s.shedding.began, s.position.at(now)))
 }
 
-// failed notes that samples from a time on will be sent again.
+// failed notes that samples from a time on will be sent again. Young ones start no hold. But if such
+// failures go on, the sender may fall behind, so its late samples count as a backlog.
 func (s *senders) failed(now, oldest time.Time) {
-	age := now.Sub(oldest)
-	if age < minOutage {
+	if now.After(s.retried) {
+		s.failing = now // not oldest, which may only show that the sender lags
+	}
+	age, lasted := now.Sub(oldest), now.Sub(s.failing)
+	until := now.Add(backoff(age))
+	s.retried = later(s.retried, until)
+	if max(age, lasted) < minOutage {
 		return
 	}
 	if s.pending(now).IsZero() && !s.recent(now) {
 		s.interrupted.began = oldest
 	}
-	if now.After(s.retried) {
-		s.failing = now // not oldest, which may only show that the sender lags
+	s.interrupted.ended = now
+	s.caughtUp = later(s.caughtUp, until.Add(catchUp(max(lasted, minOutage))))
+	if age >= minOutage {
+		s.add(hold{from: oldest, until: until})
 	}
-	until := now.Add(backoff(age))
-	s.interrupted.ended, s.retried = now, later(s.retried, until)
-	s.caughtUp = later(s.caughtUp, until.Add(catchUp(max(now.Sub(s.failing), minOutage))))
-	s.add(hold{from: oldest, until: until})
 }
 
 // floor returns the time before which samples have nothing to do with an interruption.
@@ -135,7 +144,8 @@ func (s *senders) pending(now time.Time) (oldest time.Time) {
 
 // settled reports whether there is nothing left to remember.
 func (s *senders) settled(now time.Time) bool {
-	return s.pending(now).IsZero() && !s.recent(now) && now.Sub(s.shedding.ended) > maxBackoff
+	mayRetry := !now.After(s.retried) || now.Sub(s.shedding.ended) <= maxBackoff
+	return !mayRetry && s.pending(now).IsZero() && !s.recent(now)
 }
 
 func later(a, b time.Time) time.Time {

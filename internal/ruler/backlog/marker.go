@@ -4,38 +4,45 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/durable"
 )
 
-// markerName is the name of the marker in the data directory (docs/format/identity.md).
-const markerName = "served"
+// The names of the markers in the data directory (docs/format/identity.md).
+const servedName, expectedName = "served", "expected"
 
-// marker is the path of an empty file that keeps a time through restarts, as its modification time.
+// marker is an empty file that keeps a time through restarts, as its modification time.
 // That needs neither an fsync nor free space. After a power cut it is older, so rules wait longer.
-type marker string
-
-// read returns the time, or zero if there is none.
-func (m marker) read() time.Time {
-	info, err := os.Stat(string(m))
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
+type marker struct {
+	path string
+	// time is the one that was last read or written. It is zero if there is no file.
+	time time.Time
 }
 
-// write stores a time. Zero removes the file.
-func (m marker) write(t time.Time) error {
-	if t.IsZero() {
-		return os.RemoveAll(string(m))
+func openMarker(dir, name string) *marker {
+	m := &marker{path: filepath.Join(dir, name)}
+	if info, err := os.Stat(m.path); err == nil {
+		m.time = info.ModTime()
 	}
-	err := os.Chtimes(string(m), t, t)
+	return m
+}
+
+// write stores a time, unless it is unchanged. Zero removes the file.
+func (m *marker) write(t time.Time) error {
+	if t.Equal(m.time) {
+		return nil
+	}
+	if m.time = t; t.IsZero() {
+		return os.RemoveAll(m.path)
+	}
+	err := os.Chtimes(m.path, t, t)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := durable.WriteFile(string(m), nil); err != nil {
+	if err := durable.WriteFile(m.path, nil); err != nil {
 		return err
 	}
-	return os.Chtimes(string(m), t, t)
+	return os.Chtimes(m.path, t, t)
 }

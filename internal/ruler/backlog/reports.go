@@ -52,7 +52,7 @@ func (w *Watcher) report() *nodeproto.BacklogReport {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := wallClock()
-	r := &nodeproto.BacklogReport{Served: ageOf(w.served, now), AllTenants: ageOf(w.returning.at(now), now), Tenants: make(map[uint64]int64)}
+	r := &nodeproto.BacklogReport{Served: ageOf(w.served, now), AllTenants: ageOf(w.ofAllTenantsLocked(now), now), Tenants: make(map[uint64]int64)}
 	for tenant, s := range w.tenants {
 		if oldest := s.pending(now); !oldest.IsZero() {
 			r.Tenants[uint64(tenant)] = ageOf(oldest, now)

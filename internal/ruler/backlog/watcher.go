@@ -2,9 +2,9 @@ package backlog
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,7 +36,8 @@ type Config struct {
 // Watcher follows the backlogs of the whole cluster on one node. It is safe for concurrent use.
 type Watcher struct {
 	config Config
-	marker marker
+	// The markers keep served, and the oldest sample of a long backlog. Only Run writes them.
+	servedMarker, expectedMarker *marker
 	// watching is set while successful writes matter.
 	watching atomic.Bool
 
@@ -46,6 +47,8 @@ type Watcher struct {
 	// served is the last time at which any node is known to have been ready, with no backlog of an
 	// outage to come. So a crash during a catch-up continues the outage. It is zero if unknown.
 	served time.Time
+	// resumed has what this node expected before its start, until it is ready.
+	resumed hold
 	// outage is the last time in which no node was ready. returning lasts until all senders have
 	// noticed its end.
 	outage    interruption
@@ -57,10 +60,14 @@ type Watcher struct {
 // New creates a Watcher, which answers other nodes at once.
 func New(config Config) *Watcher {
 	w := &Watcher{
-		config: config, marker: marker(filepath.Join(config.Dir, markerName)),
+		config:       config,
+		servedMarker: openMarker(config.Dir, servedName), expectedMarker: openMarker(config.Dir, expectedName),
 		tenants: make(map[quorate.TenantID]*senders), reports: make(map[quorate.NodeID]report),
 	}
-	w.served = w.marker.read()
+	w.served = w.servedMarker.time
+	if time.Since(w.expectedMarker.time) < maxResumed {
+		w.resumed = hold{from: w.expectedMarker.time, until: wallClock().Add(maxBackoff)}
+	}
 	w.handleReports()
 	return w
 }
@@ -70,7 +77,7 @@ func (w *Watcher) Pending(tenant quorate.TenantID) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := wallClock()
-	oldest := w.returning.at(now)
+	oldest := w.ofAllTenantsLocked(now)
 	if w.inOutageLocked(now) {
 		oldest = earlier(oldest, w.served.Add(-batchDelay))
 	}
@@ -81,6 +88,11 @@ func (w *Watcher) Pending(tenant quorate.TenantID) time.Time {
 		oldest = earlier(oldest, r.pending(tenant, now))
 	}
 	return oldest
+}
+
+// ofAllTenantsLocked returns the oldest sample that this node expects of any tenant after an outage or a restart, or zero.
+func (w *Watcher) ofAllTenantsLocked(now time.Time) time.Time {
+	return earlier(w.returning.at(now), w.resumed.at(now))
 }
 
 // Outage returns the last time in which no node was ready, or zeros if this node has seen none end.
@@ -104,11 +116,11 @@ func (w *Watcher) Run(ctx context.Context) {
 	defer tick.Stop()
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	stored, warned, held := w.marker.read(), false, false
+	warned, held := false, false
 	for {
-		var served time.Time
+		var served, expected time.Time
 		if w.config.Needed() {
-			served = w.check(ctx)
+			served, expected = w.check(ctx), w.longBacklog()
 			holds := w.holds()
 			if holds || held { // the last report withdraws the holds
 				calls.Go(func() { w.exchange(ctx) })
@@ -117,17 +129,30 @@ func (w *Watcher) Run(ctx context.Context) {
 		} else {
 			w.forget()
 		}
-		if !served.Equal(stored) {
-			err := w.marker.write(served)
-			if err != nil && !warned {
-				w.config.Logger.Warn("time of the last service cannot be stored, so rules may misjudge the next restart", "err", err)
-			}
-			stored, warned = served, err != nil
+		err := errors.Join(w.servedMarker.write(served), w.expectedMarker.write(expected))
+		if err != nil && !warned {
+			w.config.Logger.Warn("time of the last service cannot be stored, so rules may misjudge the next restart", "err", err)
 		}
+		warned = err != nil
 		if waiting.On(ctx, tick.C) != nil {
 			return
 		}
 	}
+}
+
+// longBacklog returns the oldest sample that the node should still expect after a restart. Without one, it
+// returns the epoch, so that the marker need not be created when the disk is full.
+//
+// Neither the short holds of an election count, nor the hold of a restart, which a crash loop would renew for ever.
+func (w *Watcher) longBacklog() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := wallClock()
+	oldest := earlier(w.resumed.at(now), w.ofTenantsLocked(now))
+	if oldest.IsZero() || now.Sub(oldest) <= maxBackoff {
+		return time.Unix(0, 0)
+	}
+	return oldest
 }
 
 // check notices the end of an outage, and returns Watcher.served.
@@ -156,11 +181,15 @@ func (w *Watcher) wasAway() bool {
 }
 
 func (w *Watcher) noteReadyLocked(now time.Time) {
+	began := w.resumed.from // a restart during a backlog counts as an outage, since the tenants are forgotten
 	if w.inOutageLocked(now) {
-		w.outage = interruption{began: w.served, ended: now}
-		w.returning = hold{from: w.served.Add(-batchDelay), until: now.Add(backoff(w.outage.length()))}
+		began = earlier(began, w.served)
 	}
-	w.ready = now
+	if !began.IsZero() {
+		w.outage = interruption{began: began, ended: now}
+		w.returning = hold{from: began.Add(-batchDelay), until: now.Add(backoff(w.outage.length()))}
+	}
+	w.ready, w.resumed = now, hold{}
 	if !w.catchingUpLocked(now) {
 		w.served = now
 	}
@@ -168,18 +197,24 @@ func (w *Watcher) noteReadyLocked(now time.Time) {
 
 // catchingUpLocked reports whether samples from the time of the last outage are still expected here.
 func (w *Watcher) catchingUpLocked(now time.Time) bool {
-	oldest := w.returning.at(now)
+	oldest := earlier(w.returning.at(now), w.ofTenantsLocked(now))
+	return !oldest.IsZero() && oldest.Before(w.outage.ended)
+}
+
+// ofTenantsLocked returns the oldest sample that this node expects of a single tenant, or zero.
+func (w *Watcher) ofTenantsLocked(now time.Time) (oldest time.Time) {
 	for _, s := range w.tenants {
 		oldest = earlier(oldest, s.pending(now))
 	}
-	return !oldest.IsZero() && oldest.Before(w.outage.ended)
+	return oldest
 }
 
 // forget drops all that is known. The first rules of a cluster have no outage behind them.
 func (w *Watcher) forget() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.served, w.outage, w.returning = time.Time{}, interruption{}, hold{}
+	w.served, w.outage = time.Time{}, interruption{}
+	w.returning, w.resumed = hold{}, hold{}
 	clear(w.tenants)
 	w.watching.Store(false)
 }

@@ -83,7 +83,7 @@ func (n *node) start() {
 func (n *node) write(sample time.Time, err error) {
 	n.Appended(tenant, &wire.WriteRequest{Timestamps: []int64{sample.UnixMilli()}}, err)
 	if err != nil && isRetried(err) {
-		n.Shed(tenant)
+		n.Shed(tenant, false)
 	}
 }
 
@@ -201,16 +201,117 @@ func TestABacklogThatIsShedIsAwaited(t *testing.T) {
 			c.pass(66 * time.Second)
 			c.expects(began)
 			c.nodes[0].write(time.Now(), nil)
-			c.nodes[0].Shed(tenant)
+			c.nodes[0].Shed(tenant, false)
 			c.nodes[0].write(began, nil)
 		}
 	})
 }
 
+func TestABacklogOfWhichNothingPassesIsAwaited(t *testing.T) {
+	for _, backlog := range []bool{true, false} {
+		inCluster(t, func(_ *testing.T, c *cluster) {
+			began := c.outage(10 * time.Minute)
+			c.pass(2 * time.Second)
+			c.nodes[0].write(began, nil)
+			for range 400 {
+				c.nodes[0].write(time.Now(), nil)
+				c.nodes[0].Shed(tenant, backlog)
+				c.pass(time.Second)
+			}
+			if backlog {
+				c.expects(began)
+			} else {
+				c.expectsNothing(tenant)
+			}
+		})
+	}
+}
+
+func TestASenderThatFallsBehindByRejectionsIsAwaited(t *testing.T) {
+	inCluster(t, func(_ *testing.T, c *cluster) {
+		sent := time.Now()
+		for second := range 600 {
+			c.nodes[0].Shed(tenant, false)
+			c.nodes[0].write(sent, nil)
+			if c.pass(time.Second); second > 30 {
+				c.expects(sent)
+			}
+			sent = sent.Add(time.Second / 2)
+		}
+		for ; time.Since(sent) > batchDelay; sent = sent.Add(2 * time.Second) {
+			c.nodes[0].write(sent, nil)
+			c.pass(time.Second)
+			c.expects(sent)
+		}
+		c.pass(MaxSilence + 2*time.Second)
+		c.expectsNothing(tenant)
+	})
+}
+
+// reject fails the same write on a node again and again, and returns the time of its sample.
+func (n *node) reject(d time.Duration) time.Time {
+	sample := time.Now()
+	for time.Since(sample) < d {
+		n.write(sample, errFull)
+		n.cluster.pass(2 * time.Second)
+	}
+	return sample
+}
+
+func (n *node) restart(down time.Duration) {
+	n.stop()
+	n.cluster.pass(down)
+	n.start()
+	synctest.Wait()
+}
+
+func TestARestartDoesNotForgetABacklog(t *testing.T) {
+	inCluster(t, func(_ *testing.T, c *cluster) {
+		sent := c.nodes[0].reject(4 * time.Minute)
+		c.nodes[0].restart(2 * time.Second)
+		c.expects(sent)
+		c.pass(66 * time.Second)
+		for ; time.Since(sent) > batchDelay; sent = sent.Add(2 * time.Second) {
+			c.expects(sent)
+			c.nodes[0].write(sent, nil)
+			c.pass(time.Second)
+		}
+		c.pass(MaxSilence + 2*time.Second)
+		c.expectsNothing(tenant)
+	})
+}
+
+func TestARestartBringsBackNoBacklogThatIsOver(t *testing.T) {
+	for name, restarts := range map[string]func(*node){
+		"an election": func(n *node) {
+			n.reject(10 * time.Second)
+			n.restart(time.Minute)
+		},
+		"a long absence": func(n *node) {
+			n.reject(4 * time.Minute)
+			n.restart(maxResumed)
+		},
+		"a crash loop": func(n *node) {
+			n.reject(4 * time.Minute)
+			for range 3 {
+				n.restart(time.Second)
+				n.cluster.pass(15 * time.Second)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(_ *testing.T, c *cluster) {
+				restarts(c.nodes[0])
+				c.expectsNothing(tenant)
+			})
+		})
+	}
+}
+
 func TestRejectedWritesAreAwaited(t *testing.T) {
 	for name, reject := range map[string]func(*node, time.Time){
 		"by the storage": func(n *node, sample time.Time) { n.write(sample, errFull) },
-		"unread":         func(n *node, _ time.Time) { n.Shed(tenant) },
+		"unread":         func(n *node, _ time.Time) { n.Shed(tenant, false) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, func(_ *testing.T, c *cluster) {
@@ -259,7 +360,7 @@ func TestAHealthyClusterExpectsNothingAndIsSilent(t *testing.T) {
 		"invalid samples":      func(n *node) { n.write(time.Now().Add(-20*time.Second), quorate.Errorf(quorate.Invalid, "no name")) },
 		"some requests are shed": func(n *node) {
 			n.write(time.Now(), nil)
-			n.Shed(tenant)
+			n.Shed(tenant, false)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -341,7 +442,8 @@ func TestTheFirstRulesHaveNoOutageBehindThem(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		c.noRules.Store(true)
 		c.pass(time.Second)
-		require.NoFileExists(t, string(c.nodes[0].marker))
+		require.NoFileExists(t, c.nodes[0].servedMarker.path)
+		require.NoFileExists(t, c.nodes[0].expectedMarker.path)
 		c.outage(time.Hour)
 		c.noRules.Store(false)
 		c.pass(2 * time.Second)

@@ -25,11 +25,12 @@ func (w *Watcher) Appended(tenant quorate.TenantID, request *wire.WriteRequest, 
 }
 
 // Shed notes that a sender has been told to repeat a request, whose samples may be unknown.
-func (w *Watcher) Shed(tenant quorate.TenantID) {
+// With backlog, they are known to be old.
+func (w *Watcher) Shed(tenant quorate.TenantID, backlog bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	w.sendersLocked(tenant, now).shed(now)
+	w.sendersLocked(tenant, now).shed(now, backlog)
 }
 
 // sendersLocked returns a tenant's senders, which share the cluster's outage.
