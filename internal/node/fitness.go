@@ -11,9 +11,11 @@ import (
 
 // openFitness makes the monitor of the nodes' fitness, which does not measure yet.
 func (m *member) openFitness() (err error) {
+	plan := memoryPlan(m.settings)
 	m.fitness, err = fitness.New(fitness.Config{
 		Self: m.identity.Node, StoresSamples: m.spec().Roles&metasvc.RoleData != 0, Draining: m.isDraining,
-		Logger: m.logger, Registerer: m.options.Registry,
+		FlushesLag: func() bool { return m.memory.FlushesLag(plan) },
+		Logger:     m.logger, Registerer: m.options.Registry,
 	})
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/otlptranslator"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/ops/usage"
@@ -73,6 +74,7 @@ type gateway struct {
 	vitals   *vitals.Recorder
 
 	memory   *memory.Ledger
+	fitness  *fitness.Monitor
 	tenants  tenantNames
 	handlers *liveHandlers
 	routes   *routeTable
@@ -164,7 +166,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),
 		SpareBytes:       func() int64 { return g.memory.SpareForWrites(plan) },
-		FlushesLag:       func() bool { return g.memory.FlushesLag(plan) },
+		FlushesLag:       func() bool { return g.memory.FlushesLag(plan) || g.fitness.FlushesOfAPeerLag() },
 		CacheBytes:       plan.WriteCaches,
 		Logger:           g.options.Logger,
 		Registerer:       g.options.Registry,

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -51,6 +52,7 @@ type member struct {
 	logger   *slog.Logger
 	status   *status
 	disk     *disk
+	memory   *memory.Ledger
 
 	identity identity.Identity
 	entered  atomic.Pointer[quorate.ClusterID] // of identity, for whoever asks early

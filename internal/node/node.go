@@ -125,7 +125,7 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 	}
 	n.listeners = &listeners{status: n.status}
 	n.disk = newDisk(ctx)
-	n.member = &member{settings: &n.settings, live: n.live, options: n.options, logger: n.logger, status: n.status, disk: n.disk}
+	n.member = &member{settings: &n.settings, live: n.live, options: n.options, logger: n.logger, status: n.status, disk: n.disk, memory: &n.memory}
 	// A failure, such as the news that this is a copy, ends whatever the start waits for.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -352,7 +352,7 @@ func (n *Node) serve() error {
 	g := &gateway{
 		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, data: n.data,
 		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, use: n.use, vitals: n.vitals,
-		memory: &n.memory, handlers: n.handlers, routes: routes,
+		memory: &n.memory, fitness: n.member.fitness, handlers: n.handlers, routes: routes,
 	}
 	if err := n.reloader.openGateway(g, n.listeners.access.File()); err != nil {
 		return err

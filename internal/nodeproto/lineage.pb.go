@@ -549,7 +549,9 @@ type Fitness struct {
 	OwnUs   uint32 `protobuf:"varint,4,opt,name=own_us,json=ownUs,proto3" json:"own_us,omitempty"`
 	PeersUs uint32 `protobuf:"varint,5,opt,name=peers_us,json=peersUs,proto3" json:"peers_us,omitempty"`
 	// The sender is slow, but not for long enough to be impaired.
-	Suspect       bool `protobuf:"varint,6,opt,name=suspect,proto3" json:"suspect,omitempty"`
+	Suspect bool `protobuf:"varint,6,opt,name=suspect,proto3" json:"suspect,omitempty"`
+	// Unflushed samples fill the sender's memory, so the others should let backlogs wait.
+	FlushesLag    bool `protobuf:"varint,7,opt,name=flushes_lag,json=flushesLag,proto3" json:"flushes_lag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -626,6 +628,13 @@ func (x *Fitness) GetSuspect() bool {
 	return false
 }
 
+func (x *Fitness) GetFlushesLag() bool {
+	if x != nil {
+		return x.FlushesLag
+	}
+	return false
+}
+
 var File_internal_nodeproto_lineage_proto protoreflect.FileDescriptor
 
 const file_internal_nodeproto_lineage_proto_rawDesc = "" +
@@ -676,14 +685,16 @@ const file_internal_nodeproto_lineage_proto_rawDesc = "" +
 	"\x04WAIT\x10\x02\x12\b\n" +
 	"\x04COPY\x10\x03\x12\v\n" +
 	"\aREWOUND\x10\x04\x12\v\n" +
-	"\aREMOVED\x10\x05\"\x9d\x01\n" +
+	"\aREMOVED\x10\x05\"\xbe\x01\n" +
 	"\aFitness\x12\x17\n" +
 	"\async_us\x18\x01 \x01(\rR\x06syncUs\x12\x17\n" +
 	"\alate_us\x18\x02 \x01(\rR\x06lateUs\x12\x14\n" +
 	"\x05cause\x18\x03 \x01(\rR\x05cause\x12\x15\n" +
 	"\x06own_us\x18\x04 \x01(\rR\x05ownUs\x12\x19\n" +
 	"\bpeers_us\x18\x05 \x01(\rR\apeersUs\x12\x18\n" +
-	"\asuspect\x18\x06 \x01(\bR\asuspectB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
+	"\asuspect\x18\x06 \x01(\bR\asuspect\x12\x1f\n" +
+	"\vflushes_lag\x18\a \x01(\bR\n" +
+	"flushesLagB/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
 var (
 	file_internal_nodeproto_lineage_proto_rawDescOnce sync.Once

@@ -12,7 +12,7 @@ import (
 func (m *Monitor) Message() *nodeproto.Fitness {
 	r := m.reportOf(m.cfg.Self)
 	v := r.verdict
-	f := &nodeproto.Fitness{Cause: uint32(v.Cause), OwnUs: toMicros(v.Own), PeersUs: toMicros(v.Peers), Suspect: v.Suspect}
+	f := &nodeproto.Fitness{Cause: uint32(v.Cause), OwnUs: toMicros(v.Own), PeersUs: toMicros(v.Peers), Suspect: v.Suspect, FlushesLag: r.flushesLag}
 	if m.cfg.StoresSamples {
 		f.SyncUs, f.LateUs = toMicros(r.figures.sync), toMicros(r.figures.late)
 	}
@@ -22,9 +22,9 @@ func (m *Monitor) Message() *nodeproto.Fitness {
 // Learn notes another node's message. That of an earlier version is nil, and the node counts as fit.
 func (m *Monitor) Learn(from quorate.NodeID, f *nodeproto.Fitness) {
 	m.record(from, report{
-		verdict: Verdict{Cause: Cause(f.GetCause()), Own: fromMicros(f.GetOwnUs()), Peers: fromMicros(f.GetPeersUs()), Suspect: f.GetSuspect()},
-		figures: figures{sync: fromMicros(f.GetSyncUs()), late: fromMicros(f.GetLateUs())},
-		at:      time.Now(),
+		verdict:    Verdict{Cause: Cause(f.GetCause()), Own: fromMicros(f.GetOwnUs()), Peers: fromMicros(f.GetPeersUs()), Suspect: f.GetSuspect()},
+		figures:    figures{sync: fromMicros(f.GetSyncUs()), late: fromMicros(f.GetLateUs())},
+		flushesLag: f.GetFlushesLag(), at: time.Now(),
 	})
 }
 

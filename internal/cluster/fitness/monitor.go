@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,7 +26,9 @@ type Config struct {
 	// StoresSamples is false for a node without the data role. It has little to do, so nobody is compared with it.
 	StoresSamples bool
 	// Draining reports whether an operator drains a node. It must be fast.
-	Draining   func(quorate.NodeID) bool
+	Draining func(quorate.NodeID) bool
+	// FlushesLag reports that unflushed samples fill this node's memory.
+	FlushesLag func() bool
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -41,13 +44,17 @@ type Monitor struct {
 
 	mu    sync.RWMutex
 	nodes map[quorate.NodeID]report // including this one
+	// lagging is the answer of FlushesOfAPeerLag.
+	lagging atomic.Bool
 }
 
 // report is what a node has last said about itself.
 type report struct {
 	verdict Verdict
 	figures figures
-	at      time.Time
+	// flushesLag asks the other nodes to let backlogs wait.
+	flushesLag bool
+	at         time.Time
 }
 
 // New returns a monitor that does not measure yet.
@@ -100,7 +107,11 @@ func (m *Monitor) reportOf(node quorate.NodeID) report {
 func (m *Monitor) record(node quorate.NodeID, r report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	before := m.nodes[node]
 	m.nodes[node] = r
+	if r.flushesLag != before.flushesLag || node == m.cfg.Self { // the node's own report comes every second
+		m.lagging.Store(m.anyPeerLagsLocked(r.at))
+	}
 }
 
 // Synced notes how long a small write took to become durable.
@@ -115,6 +126,7 @@ func (m *Monitor) Start(crashes []time.Time) {
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // Close ends it
 	m.stop = stop
 	m.running.Go(func() {
+		var flushes flushLag
 		for {
 			s, err := m.sampler.next(ctx)
 			if err != nil {
@@ -122,7 +134,8 @@ func (m *Monitor) Start(crashes []time.Time) {
 			}
 			now := time.Now()
 			own := d.observe(now, s, m.peerFigures(now))
-			m.publish(report{verdict: d.verdict(now), figures: own, at: now}, crashes)
+			lag := flushes.observe(now, m.cfg.FlushesLag())
+			m.publish(report{verdict: d.verdict(now), figures: own, flushesLag: lag, at: now}, crashes)
 		}
 	})
 }

@@ -14,12 +14,13 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
-// start starts the monitor of a node. The names "gateway" and "draining" say what such a node is.
+// start starts the monitor of a node. The names "gateway", "draining" and "lagging" say what such a node is.
 func start(t testing.TB, name string, crashes ...time.Time) *Monitor {
 	t.Helper()
 	m, err := New(Config{
 		Self: quorate.NodeID{Name: name}, StoresSamples: name != "gateway", Logger: slog.New(slog.DiscardHandler),
-		Draining: func(node quorate.NodeID) bool { return node.Name == "draining" },
+		Draining:   func(node quorate.NodeID) bool { return node.Name == "draining" },
+		FlushesLag: func() bool { return name == "lagging" },
 	})
 	require.NoError(t, err)
 	m.Start(crashes)
@@ -56,6 +57,31 @@ func TestPeersLearnAVerdictAndForgetThatOfASilentNode(t *testing.T) {
 		require.NoError(t, waiting.For(t.Context(), verdictLife+sampleEvery))
 		require.Equal(t, Fit, fast.Level(slow.cfg.Self))
 	})
+}
+
+func TestAPeerHoldsUpBacklogsForItsFlushesOnlyForAWhile(t *testing.T) {
+	for name, end := range map[string]func(t *testing.T, lagging, gateway *Monitor){
+		"they never catch up": func(t *testing.T, lagging, gateway *Monitor) { run(t, lagging, gateway, 30) },
+		"it falls silent": func(t *testing.T, _, _ *Monitor) {
+			require.NoError(t, waiting.For(t.Context(), figuresLife+2*sampleEvery))
+		},
+		"they catch up": func(_ *testing.T, lagging, gateway *Monitor) { gateway.Learn(lagging.cfg.Self, nil) },
+		"it is impaired": func(t *testing.T, lagging, gateway *Monitor) {
+			gateway.Learn(lagging.cfg.Self, &nodeproto.Fitness{Cause: uint32(SlowDisk), FlushesLag: true})
+			require.NoError(t, waiting.For(t.Context(), 2*sampleEvery))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				lagging, gateway := start(t, "lagging"), start(t, "gateway")
+				run(t, lagging, gateway, 4)
+				require.True(t, gateway.FlushesOfAPeerLag())
+				require.False(t, lagging.FlushesOfAPeerLag())
+				end(t, lagging, gateway)
+				require.False(t, gateway.FlushesOfAPeerLag())
+			})
+		})
+	}
 }
 
 func TestNobodyIsComparedWithAGateway(t *testing.T) {
