@@ -57,6 +57,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 16, Entry: 2, Shard: 3, Block: 2}
 	case 14:
 		return Versions{Metadata: 17, Entry: 2, Shard: 3, Block: 2}
+	case 15:
+		return Versions{Metadata: 18, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

@@ -17,7 +17,7 @@ import (
 type ctlNodes struct {
 	List     ctlNodesList     `cmd:"" help:"List the nodes."`
 	Describe ctlNodesDescribe `cmd:"" help:"Show a node and its replicas."`
-	Drain    ctlNodesDrain    `cmd:"" help:"Move all replicas off a node and assign no new ones."`
+	Drain    ctlNodesDrain    `cmd:"" help:"Move all replicas off a node, and keep it empty."`
 	Undrain  ctlNodesUndrain  `cmd:"" help:"Allow a drained node to have replicas again."`
 	Remove   ctlNodesRemove   `cmd:"" help:"Permanently remove a drained or dead node."`
 	OkToStop ctlNodesOkToStop `cmd:"" name:"ok-to-stop" help:"Check whether everything stays available if a node stops."`

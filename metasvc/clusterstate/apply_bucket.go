@@ -72,13 +72,17 @@ func (c PlanBucket) checkPlacement(s *State) *Refusal {
 	return nil
 }
 
+// DrainingHoldersFormat is the first format in which a new set may have a replica on a draining node.
+// Before it, a drain that could not finish left the cluster without new buckets.
+const DrainingHoldersFormat quorate.Format = 15
+
 // checkPlaces checks the nodes of a new set's replicas.
 func (s *State) checkPlaces(nodes []quorate.NodeID) *Refusal {
 	if n := len(nodes); n < 1 || n > MaxReplicas {
 		return Refuse(ReasonInvalid, "%d replicas are not between 1 and %d", n, MaxReplicas)
 	}
 	for i, id := range nodes {
-		if r := s.checkHolder(id); r != nil {
+		if r := s.checkHolder(id); r != nil && !s.HoldsWhileDraining(s.Nodes[id]) {
 			return r
 		}
 		if slices.Contains(nodes[:i], id) {
@@ -86,6 +90,11 @@ func (s *State) checkPlaces(nodes []quorate.NodeID) *Refusal {
 		}
 	}
 	return nil
+}
+
+// HoldsWhileDraining reports whether a node is draining, and may still get a replica of a new set. It may be nil.
+func (s *State) HoldsWhileDraining(n *Node) bool {
+	return n != nil && n.State == NodeDraining && n.Roles&RoleData != 0 && s.Format() >= DrainingHoldersFormat
 }
 
 func (c ReportFormed) apply(s *State, _ uint64) any {

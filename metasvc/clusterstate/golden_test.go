@@ -86,6 +86,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 12", 12)
 	states("state of format 13", 13)
 	states("state of format 14", 14)
+	states("state of format 15", 15)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

@@ -109,7 +109,7 @@ type NodeState uint8
 const (
 	// NodeActive takes new replicas according to its roles.
 	NodeActive NodeState = iota + 1
-	// NodeDraining takes no new replicas, and its replicas are moved away.
+	// NodeDraining has its replicas moved away. It gets those of a new set only if the other nodes cannot take them.
 	NodeDraining
 	// NodeRemoved never gets replicas again. It has none, unless it was lost and they
 	// are not replaced yet (LoseNodes). If its machine comes back, it is a new node

@@ -313,6 +313,36 @@ func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {
 	}
 }
 
+func TestADrainThatCannotFinishStopsNoWrites(t *testing.T) {
+	for name, dead := range map[string]bool{"the node runs": false, "the node is dead": true} {
+		t.Run(name, func(t *testing.T) {
+			s := filled(t, "abc", 3, 0.2)
+			s.down["n3"] = dead
+			s.drain("n3")
+			s.run(5*metatest.Day, time.Hour)
+			require.NotEmpty(t, s.setsAt(s.now))
+			for _, set := range s.setsAt(s.now) {
+				require.Len(t, set.Members, 3)
+				require.NotEqual(t, "n3", set.Members[0].Node.Name, "the preferred leader")
+			}
+			s.add("c")
+			s.run(3*time.Hour, time.Minute)
+			require.True(t, s.isEmpty("n3"))
+			s.run(2*metatest.Day, time.Hour)
+			require.True(t, s.isEmpty("n3"))
+		})
+	}
+}
+
+func TestNewDaysDoNotFinishADrainThatDoesNotFit(t *testing.T) {
+	for zones, part := range map[string]float64{"aaaa": 0.78, "aaaaaa": 0.85} {
+		s := filled(t, zones, 12, part)
+		s.drain("n4")
+		s.runWithin(0.9, 5*metatest.Day, time.Hour)
+		require.Equal(t, []string{noMemory}, s.blockers())
+	}
+}
+
 func TestADrainDropsSurplusReplicas(t *testing.T) {
 	s := filled(t, "abc", 3, 0.5)
 	s.setReplicas(1)

@@ -151,12 +151,19 @@ func (n *node) stores() bool {
 }
 
 // serves reports whether the node may get replicas of a policy.
-func (n *node) serves(p *clusterstate.Policy) bool {
-	return n.stores() && (len(p.Zones) == 0 || slices.Contains(p.Zones, n.Zone))
+func (n *node) serves(p *clusterstate.Policy) bool { return n.stores() && n.inZonesOf(p) }
+
+func (n *node) inZonesOf(p *clusterstate.Policy) bool {
+	return len(p.Zones) == 0 || slices.Contains(p.Zones, n.Zone)
 }
 
+func (n *node) draining() bool { return n.State == clusterstate.NodeDraining }
+
 // hasRoom reports whether the node could store more replicas now.
-func (n *node) hasRoom() bool { return n.stores() && n.answers() && n.Space == Ample }
+func (n *node) hasRoom() bool { return n.stores() && n.works() }
+
+// works is hasRoom, whatever the node's record says.
+func (n *node) works() bool { return n.answers() && n.Space == Ample }
 
 // fit reports whether the node may be the target of an optional move.
 func (n *node) fit() bool { return n.hasRoom() && !n.held }
@@ -172,6 +179,17 @@ func (c *Cluster) holdersOf(p *clusterstate.Policy) []*node {
 		c.holders[p.ID] = list
 	}
 	return list
+}
+
+// withDraining returns the holders of a policy, and the draining nodes that its new sets may use as a last
+// resort. A drain that cannot finish must not stop writes. But a node that has been emptied stays empty.
+func (c *Cluster) withDraining(p *clusterstate.Policy) []*node {
+	return filter(c.nodes, func(n *node) bool {
+		if !c.in.State.HoldsWhileDraining(n.Node) {
+			return n.serves(p)
+		}
+		return n.inZonesOf(p) && c.totals().replicas[n.index] > 0
+	})
 }
 
 // Holders returns the number of nodes that may get replicas of a policy.

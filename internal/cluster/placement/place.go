@@ -30,7 +30,7 @@ func (c *Cluster) Place(p *clusterstate.Policy, r quorate.TimeRange, shards int)
 	}
 	if !c.ended(r) {
 		b := c.newBudget(replaced...)
-		relief{budget: b, shard: b.ofShard(p, r, shards), holders: c.holdersOf(p)}.apply(sets)
+		relief{budget: b, shard: b.ofShard(p, r, shards), holders: c.withDraining(p)}.apply(sets)
 	}
 	placement := make([][]quorate.NodeID, shards)
 	for shard, members := range sets {
@@ -47,7 +47,7 @@ func (c *Cluster) PlaceAgain(set *clusterstate.ReplicaSet) ([]quorate.NodeID, er
 		return nil, err
 	}
 	b := c.newBudget(set.ID)
-	relief{budget: b, shard: b.of(set), holders: c.holdersOf(p)}.apply(sets)
+	relief{budget: b, shard: b.of(set), holders: c.withDraining(p)}.apply(sets)
 	return idsOf(sets[0]), nil
 }
 
@@ -119,13 +119,12 @@ func evenOut(sets [][]*node, candidates []*node, load *tally) (moved bool) {
 	return moved
 }
 
-// candidates returns the nodes for a new bucket. Absent nodes are among them only if the others are
-// too few, but a majority of a set: without a bucket there would be no writes at all.
+// candidates returns the nodes for a new bucket. Absent and draining nodes are among them only if the
+// others are too few: without a bucket there would be no writes at all.
 func (c *Cluster) candidates(p *clusterstate.Policy) ([]*node, error) {
-	all := filter(c.nodes, func(n *node) bool { return n.serves(p) })
-	list := filter(all, func(n *node) bool { return !n.Absent })
-	if len(list) < p.Replicas && len(list) > p.Replicas/2 {
-		list = all
+	list := presentOrAll(c.holdersOf(p), p.Replicas)
+	if len(list) < p.Replicas {
+		list = presentOrAll(c.withDraining(p), p.Replicas)
 	}
 	if len(list) < p.Replicas {
 		return nil, quorate.Errorf(quorate.Unavailable, "policy %q wants %d replicas on distinct data nodes, and only %d fit", p.Name, p.Replicas, len(list))
@@ -133,7 +132,16 @@ func (c *Cluster) candidates(p *clusterstate.Policy) ([]*node, error) {
 	return list, nil
 }
 
-// compareFitness puts nodes last that could not store the samples of a new set.
+// presentOrAll returns the nodes that are not absent. It returns all if those are too few for a set, but a majority of it.
+func presentOrAll(all []*node, replicas int) []*node {
+	present := filter(all, func(n *node) bool { return !n.Absent })
+	if len(present) < replicas && len(present) > replicas/2 {
+		return all
+	}
+	return present
+}
+
+// compareFitness puts nodes last that could not store the samples of a new set, or should not.
 func compareFitness(a, b *node) int {
-	return cmp.Or(falseFirst(a.Absent, b.Absent), falseFirst(a.cutOff(), b.cutOff()), cmp.Compare(a.Space, b.Space))
+	return cmp.Or(falseFirst(a.Absent, b.Absent), falseFirst(a.cutOff(), b.cutOff()), cmp.Compare(a.Space, b.Space), falseFirst(a.draining(), b.draining()))
 }

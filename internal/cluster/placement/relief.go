@@ -12,13 +12,13 @@ import (
 //
 // Memory comes before zones here, because a full node makes senders drop samples. If no node that is up
 // has the memory, an absent one keeps a minority of a set, whose repair then waits like that of today's sets.
-// That is not done for a node that takes series, and is as full today.
+// So does a draining one. Neither is done for a node that takes series, and is as full today.
 type relief struct {
 	budget *budget
 	// shard is the demand of each new set, and placed the number of them on each node.
 	shard  demand
 	placed map[*node]int
-	// holders are the nodes of the policy, with the absent ones.
+	// holders are the nodes of the policy, with the absent and the draining ones.
 	holders []*node
 }
 
@@ -50,13 +50,13 @@ func (r relief) target(members []*node, position int) *node {
 		return nil
 	}
 	staying := filter(members, func(n *node) bool { return n != from })
-	working := count(staying, (*node).hasRoom)
-	mayBeAbsent := position > 0 && working > len(members)/2 && (before >= 1 || !aboutAsFull(r.fillToday(from), before))
+	urgent := before >= 1 || !aboutAsFull(r.fillToday(from), before)
+	mayBeAbsent := urgent && position > 0 && count(staying, (*node).works) > len(members)/2
 	targets := filter(r.holders, func(n *node) bool {
 		switch {
 		case slices.Contains(members, n):
 			return false
-		case n.Absent && !mayBeAbsent, !n.Absent && !n.hasRoom():
+		case n.Absent && !mayBeAbsent, !n.Absent && !n.works(), n.draining() && !urgent:
 			return false
 		case n.Footprint.SeriesShare == 0: // it runs an earlier version, or this leader has never heard of it
 			return r.placed[n]+1 < r.placed[from]
@@ -68,7 +68,8 @@ func (r relief) target(members []*node, position int) *node {
 	}
 	return slices.MinFunc(targets, func(a, b *node) int {
 		onA, onB := r.fill(a, 1), r.fill(b, 1)
-		return cmp.Or(falseFirst(onA > maxFill, onB > maxFill), falseFirst(a.Absent, b.Absent), compareZones(staying, a, b), cmp.Compare(onA, onB))
+		return cmp.Or(falseFirst(onA > maxFill, onB > maxFill), falseFirst(a.Absent, b.Absent), falseFirst(a.draining(), b.draining()),
+			compareZones(staying, a, b), cmp.Compare(onA, onB))
 	})
 }
 
