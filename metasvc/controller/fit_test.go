@@ -167,6 +167,14 @@ func TestAFullNodeIsReplacedByOneWithSlightlyLessMemory(t *testing.T) {
 	require.True(t, s.isEmpty("n3"))
 }
 
+func TestManySmallMovesDoNotCreepPastTheLimit(t *testing.T) {
+	s := filled(t, "aaaaaa", 128, 0.82)
+	s.down["n6"] = true
+	s.run(30*time.Minute, time.Minute)
+	s.requireWithin(0.92)
+	require.Equal(t, []string{noMemory}, s.blockers())
+}
+
 func TestNewDaysLeaveOutALostNodeIfTheOthersCanHoldThem(t *testing.T) {
 	s := filled(t, "abc", 6, 0.95)
 	s.down["n3"] = true

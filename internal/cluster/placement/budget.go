@@ -19,7 +19,8 @@ const (
 	maxFillForMissing = 1.0
 	// maxFillAmongFull applies if all sets of the node have another live member that is about as full. The
 	// fullest member limits a set, so the move harms none. Without this, a node that was at its limit
-	// could not be replaced by an equal one.
+	// could not be replaced by an equal one. That member must have joined the cluster earlier, or two
+	// nodes could each raise the other's limit by fillTolerance, move after move.
 	maxFillAmongFull = 1.1
 )
 
@@ -172,8 +173,11 @@ func (b *budget) hasMemory(n *node, open []demand, during quorate.TimeRange, rea
 	}
 	asFull := func(m clusterstate.Member) bool {
 		other := b.cluster.nodeOf(m)
+		if other == n || other == b.lost || other.Absent {
+			return false
+		}
 		theirs, _ := peak(other, b.accounts[other.index].open, during)
-		return other != n && other != b.lost && !other.Absent && aboutAsFull(theirs, fill)
+		return aboutAsFull(theirs, fill) && (other.index < n.index || reason == Replicas)
 	}
 	harmed := func(d demand) bool {
 		return d.during.Overlaps(during.Start, during.End-1) && !slices.ContainsFunc(d.members, asFull)
