@@ -26,7 +26,7 @@ type duty struct {
 }
 
 // planDuties returns what has to change so that the duties of one kind are done, and a word
-// for it. It releases the duties of nodes that have lost their map lease, that are leaving, or
+// for it. It releases the duties of nodes that have lost their map lease, that are leaving or impaired, or
 // that have more than others. It assigns a released duty when every node knows of the release,
 // so that two nodes never do it.
 func (v view) planDuties(all []duty) (why string, changes []duty) {
@@ -69,15 +69,26 @@ func (v view) planDuties(all []duty) (why string, changes []duty) {
 }
 
 // workers returns the nodes that may have duties, in the order of their admission: those that
-// have a map lease, as far as is known, and stay in the cluster.
-func (v view) workers() (nodes []quorate.NodeID) {
+// have a map lease, as far as is known, and stay in the cluster. Impaired nodes are among them only
+// if there are no others (PROTOCOL 49).
+func (v view) workers() []quorate.NodeID {
+	var fit, impaired []quorate.NodeID
 	for _, n := range v.state.NodesByNumber() {
-		if n.State == clusterstate.NodeActive && v.silence(n.ID) <= clusterstate.MapLease && !v.stale(n.ID) {
-			nodes = append(nodes, n.ID)
+		switch {
+		case n.State != clusterstate.NodeActive || v.silence(n.ID) > clusterstate.MapLease || v.stale(n.ID):
+		case v.isImpaired(n.ID):
+			impaired = append(impaired, n.ID)
+		default:
+			fit = append(fit, n.ID)
 		}
 	}
-	return nodes
+	if len(fit) == 0 {
+		return impaired
+	}
+	return fit
 }
+
+func (v view) isImpaired(node quorate.NodeID) bool { return v.impaired != nil && v.impaired(node) }
 
 // nextLapse returns how long it takes until a worker has lost its map lease, if no heartbeat
 // arrives until then. It is at most passEvery. The worker's duties are released at that time,

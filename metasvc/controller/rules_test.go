@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func newRules(t *testing.T, groups int) *ward {
 
 // assign runs the loop until it wants nothing more. All nodes that are heard have the map
 // of a version, or the newest if it is 0.
-func (w *ward) assign(version uint64) {
+func (w *ward) assign(version uint64, impaired ...string) {
 	w.t.Helper()
 	for range 10 {
 		actions, _ := w.run(func(_ Config, v view) ([]Action, error) {
@@ -33,6 +34,7 @@ func (w *ward) assign(version uint64) {
 					v.beats[i].MapVersion = v.state.Index
 				}
 			}
+			v.impaired = func(node quorate.NodeID) bool { return slices.Contains(impaired, node.Name) }
 			return planRules(v), nil
 		})
 		if len(actions) == 0 {
@@ -87,6 +89,15 @@ func TestProtocol31ARuleGroupHasOneNode(t *testing.T) {
 	if got := w.evaluated(); got[2] != 0 || got[3] != 0 {
 		t.Errorf("a node that leaves keeps groups: %v", got)
 	}
+}
+
+func TestProtocol49AnImpairedNodeEvaluatesNoRulesThatAnotherCan(t *testing.T) {
+	w := newRules(t, 9)
+	w.assign(0)
+	w.assign(0, "n2")
+	w.wantEvaluated("while one node is impaired", [4]int{5, 0, 4, 0})
+	w.assign(0, "n1", "n2", "n3")
+	w.wantEvaluated("while all are", [4]int{3, 2, 4, 0})
 }
 
 func TestRuleGroupsWaitForANodeThatIsHeard(t *testing.T) {
