@@ -220,6 +220,8 @@ func TestAMoveSaysThatItsOnlyTargetIsLowOnSpace(t *testing.T) {
 	s := filled(t, "abc", 3, 0.5)
 	s.space["n4"] = SpaceLow
 	s.add("c")
+	s.run(time.Minute, time.Minute)
+	require.Equal(t, placement.NoDisk, s.placement().Irreplaceable()[metatest.Node("n3", 1)])
 	s.drain("n3")
 	s.run(10*time.Minute, time.Minute)
 	require.Equal(t, []string{noDisk}, s.blockers())

@@ -70,6 +70,9 @@ func (b *budget) addToAny(d demand, nodes []*node, from int) (all Shortage) {
 			continue
 		}
 		s := b.lacks(n, d, Repair)
+		if n.Space > Ample { // it takes not even an empty set
+			s |= NoDisk
+		}
 		if s == 0 {
 			b.add(n, d)
 			return 0
