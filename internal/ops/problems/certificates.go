@@ -36,11 +36,16 @@ type CertificateFile struct {
 	CA bool `json:"ca,omitempty"`
 }
 
+// command returns a command that shows the file. "openssl x509" would show only the first certificate of a chain.
+func (c CertificateFile) command() string {
+	return "openssl storeutl -noout -text -certs " + shelltext.Word(cmp.Or(c.Path, "FILE"))
+}
+
 // certificates adds what a node says about those of its listeners.
 func (f *finder) certificates(n *metasvc.Node, r Report) {
 	for _, listener := range slices.Sorted(maps.Keys(r.Certificates)) {
 		f.certificate(n, listener, r.Certificates[listener], r.CertificateFiles[listener])
-		f.certificateFault(n, listener, r.Certificates[listener], r.CertificateFaults[listener])
+		f.certificateFault(n, listener, r)
 	}
 }
 
@@ -59,7 +64,7 @@ func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time
 		What:    subject + " expires in " + days(left),
 		Effect:  fmt.Sprintf("Nobody notices it yet. From %s on, connections with %s fail.", expires.UTC().Format("2006-01-02 15:04"), who),
 		Todo:    fmt.Sprintf("Renew the %s in %s. New connections use it within seconds, without a restart.", kind, cmp.Or(file.Path, "its file")),
-		Command: "openssl storeutl -noout -text -certs " + shelltext.Word(cmp.Or(file.Path, "FILE")), // x509 shows only the first of a chain
+		Command: file.command(),
 	}
 	if file.CA && listener == PeerListener {
 		p.Todo += " If the CA gets a new key, keep both CAs in peer.ca_file until all nodes have new certificates."
@@ -75,11 +80,9 @@ func (f *finder) certificate(n *metasvc.Node, listener string, expires time.Time
 	f.add(p)
 }
 
-func (f *finder) certificateFault(n *metasvc.Node, listener string, expires time.Time, fault CertificateFault) {
-	const (
-		todo    = "Correct the files as the reason says. The node uses them within seconds, without a restart."
-		command = "openssl storeutl -noout -text -certs FILE"
-	)
+func (f *finder) certificateFault(n *metasvc.Node, listener string, r Report) {
+	const todo = "Correct the files as the reason says. The node uses them within seconds, without a restart."
+	expires, fault, command := r.Certificates[listener], r.CertificateFaults[listener], r.CertificateFiles[listener].command()
 	who := usersOf(listener)
 	if fault.OnDisk != "" && fault.OnDisk != fault.InUse { // else there are no earlier ones to go on with
 		f.add(Problem{

@@ -126,7 +126,8 @@ func (f *finder) withoutMetadata() {
 	for _, m := range f.Map.Cluster.Meta {
 		members = append(members, m.Node.Name)
 	}
-	first := "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: look at the network. "
+	first := "Start the nodes that do not answer. If they run, " + f.Self.Name + " does not reach them: " +
+		"look at the network and at their certificates, and at the error in quorate ctl ready. "
 	if len(f.Unheard()) == 0 {
 		first = "All nodes answer, so do not run the command yet: overload or slow disks can delay an election. Wait a minute, and read the nodes' logs. "
 	}

@@ -140,8 +140,8 @@ func (f *finder) hasRoomFor(set *metasvc.ReplicaSet) bool {
 	})
 }
 
-func (f *finder) replicasOn(node quorate.NodeID) (replicas int) {
-	for range f.Map.SetsOn(node) {
+func (p Picture) replicasOn(node quorate.NodeID) (replicas int) {
+	for range p.Map.SetsOn(node) {
 		replicas++
 	}
 	return replicas

@@ -263,12 +263,17 @@ func (f *finder) nextLoss(silent quorate.NodeID) string {
 	return " The loss of one more node can stop " + and(stops) + "."
 }
 
+func (p Picture) isBeingEmptied(n *metasvc.Node) bool {
+	return n.State == metasvc.NodeDraining && p.replicasOn(n.ID) > 0
+}
+
 // redundancyNotes returns the weaknesses that are no problem: the cluster is too small to avoid them,
 // or somebody has created a policy with few replicas for some tenants.
 func (p Picture) redundancyNotes() (notes []Problem) {
 	nodes := p.activeNodes(metasvc.RoleData | metasvc.RoleMeta)
 	data := p.activeNodes(metasvc.RoleData)
 	switch zones := zonesOf(nodes); {
+	case slices.ContainsFunc(p.Map.Nodes(), p.isBeingEmptied): // it still counts, and may have to stay
 	case len(nodes) > 1 && len(data) < minDomains:
 		notes = append(notes, Problem{
 			ID: "redundancy/small", What: "The loss of one node can stop the cluster",

@@ -105,6 +105,13 @@ func TestWhatOneLossWouldStop(t *testing.T) {
 	}
 }
 
+func TestADrainingNodeStillCountsAgainstALoss(t *testing.T) {
+	leader := layout{"aaa", 3, "123", "123", "123"}.build(t)
+	leader.Must(t, clusterstate.DrainNode{Node: node("n3")})
+	_, got := told(pictureAt30(leader))
+	require.Equal(t, []string{"attention: n3 cannot be emptied"}, got)
+}
+
 func TestFewReplicasOfAnotherPolicyAreANote(t *testing.T) {
 	leader := layout{"abc", 3, "123", "123", "123"}.build(t)
 	leader.Must(t, clusterstate.CreatePolicy{Policy: metatest.Policy("scratch", func(p *metasvc.PolicySpec) { p.Replicas = 1 })})

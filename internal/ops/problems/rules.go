@@ -20,7 +20,7 @@ const (
 	// rulesPrefix begins the IDs of the problems of a tenant's rules.
 	rulesPrefix = "rules/"
 	rulesEffect = "Alerts may not fire, and recorded series have gaps."
-	rulesTodo   = "Correct the rules, or the limit that they meet. /api/v1/rules has the error of each rule."
+	rulesTodo   = "Correct the rules, or the limit that they meet. /api/v1/rules has the error of each rule. A group that waits for samples goes on by itself."
 )
 
 // rules adds one problem for each tenant with failing rule groups. It names the oldest group.
