@@ -41,6 +41,9 @@ const (
 	// processorBytes of requests keep a processor busy for about 40 ms. More of them at once
 	// only lengthen the queues of Go's scheduler and of Raft, which know no priorities.
 	processorBytes = 24 << 20
+	// requestBytes is what a request costs a processor besides its samples, as bytes of processorBytes. It is mostly
+	// messages between nodes. Without it, hundreds of small requests would be admitted at once.
+	requestBytes = 256 << 10
 	// processorTime is for how long a request counts against the processors. One that takes longer most
 	// likely waits for a slow disk, a seal or a leader, and should not keep others out.
 	processorTime = 250 * time.Millisecond
@@ -130,7 +133,8 @@ func (a *admission) demand() demand {
 	share := func(need, limit int64) int { return int(min(need*queueSlots/a.class.running(limit), int64(d.Most))) }
 	ofMemory := share(a.cost, h.bytes.now())
 	ofRequests := share(1, int64(max(h.config.MaxConcurrent, defaultMaxConcurrent)))
-	ofProcessors := share(min(a.cost, partBytes), h.queues.processors*processorBytes) // a large request is stored part by part
+	work := min(max(a.cost, requestBytes), partBytes) // a large request is stored part by part
+	ofProcessors := share(work, h.queues.processors*processorBytes)
 	d.lasting = max(ofMemory, ofRequests, 1)
 	d.Slots = max(d.lasting, ofProcessors)
 	return d

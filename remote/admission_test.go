@@ -168,6 +168,14 @@ func TestRequestsThatHangLeaveTheProcessorsToOthers(t *testing.T) {
 	})
 }
 
+func TestSmallRequestsCountAgainstTheProcessorsToo(t *testing.T) {
+	h := newHerd(t, Config{MaxInflightBytes: 1 << 30})
+	h.queues.processors = 1
+	a := h.newAdmission("acme", nil, nil)
+	a.cost = 1
+	require.Equal(t, processorBytes/4/requestBytes, queueSlots/a.demand().Slots)
+}
+
 func TestOtherFormatsAreShedOnlyAtTheirFirstMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHerd(t, Config{Now: anHourLater})
