@@ -80,6 +80,7 @@ type admission struct {
 
 	cost     int64 // the memory of the request while it is stored
 	class    class
+	newest   int64 // the time (ms) by which it was classified
 	turn     fairqueue.Turn
 	admitted bool
 	// brief has the slots that expiry returns after processorTime. expiry is nil if there are none.
@@ -95,15 +96,19 @@ func (h *Handler) newAdmission(name string, options *limits.Limits, of *holding)
 	return a
 }
 
-// try admits the request if it need not wait. While even a backlog could start, it does not ask isCurrent,
+// try admits the request if it need not wait. While even a backlog could start, it does not call newest,
 // so a node that keeps up does not classify its requests.
-func (a *admission) try(cost int64, isCurrent func(since int64) bool) {
+func (a *admission) try(cost int64, newest func(since int64) int64) {
 	h := a.handler
 	a.cost, a.class = cost, classBacklog
 	if !h.config.FlushesLag() {
 		a.tryQueue()
 	}
-	if !a.admitted && isCurrent(h.config.Now().Add(-currentAge).UnixMilli()) {
+	if a.admitted {
+		return
+	}
+	since := h.config.Now().Add(-currentAge).UnixMilli()
+	if a.newest = newest(since); a.newest >= since {
 		a.class = classCurrent
 		a.tryQueue()
 	}
@@ -201,7 +206,7 @@ func (a *admission) shed(ctx context.Context, why string) error {
 		return err
 	}
 	writepath.MarkDeferred(ctx)
-	return shedBacklogError{err}
+	return shedBacklogError{err, time.UnixMilli(a.newest)}
 }
 
 func (a *admission) end() {

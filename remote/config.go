@@ -45,8 +45,8 @@ type Config struct {
 	// Ledger is told what became of all samples of a request. The tally is valid during the call. It may be nil.
 	Ledger func(ctx context.Context, tenant string, tally ledger.Tally)
 	// Retry is told of each request that fails with a status after which senders repeat it. It may be nil.
-	// backlog means that the request was shed with old samples.
-	Retry func(ctx context.Context, tenant string, backlog bool)
+	// If the request was shed as a backlog, sample is the time of one of its samples. Otherwise it is zero.
+	Retry func(ctx context.Context, tenant string, sample time.Time)
 	// Merges notices series that a tenant's rules for labels merge. It may be nil.
 	Merges *merges.Detector
 	// MaxWireBytes is the maximum size of a request's body as sent; 0 means 32 MiB.

@@ -300,7 +300,7 @@ func (h *Handler) admit(ctx context.Context, a *admission, v version, buf *buffe
 		return turn, err
 	}
 	decoded := held.held.Load() - packed
-	a.try(decoded, func(since int64) bool { return looksCurrent(v, buf.body.bytes, since) })
+	a.try(decoded, func(since int64) int64 { return peekNewest(v, buf.body.bytes, since) })
 	switch {
 	case a.admitted:
 	case a.queueIsShort(packed + decoded):

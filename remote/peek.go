@@ -1,5 +1,7 @@
 package remote
 
+import "math"
+
 // peekSeries is the number of series with samples by which a body is classified. One is too few: a current
 // request may begin with the series of an exporter that sets old timestamps itself.
 const peekSeries = 64
@@ -7,14 +9,14 @@ const peekSeries = 64
 // histogramTimestamp is the field of a Histogram with its time, in both versions.
 const histogramTimestamp = 15
 
-// looksCurrent reports whether one of the first series of a decompressed body begins with a sample at or after
-// a time (ms). A body without samples is current too. Malformed bytes are left to the parser.
-func looksCurrent(v version, body []byte, since int64) bool {
+// peekNewest returns the newest time (ms) with which one of the first series of a decompressed body begins.
+// It stops at one that is at or after since. A body without samples gets since. Malformed bytes are left to the parser.
+func peekNewest(v version, body []byte, since int64) int64 {
 	series, histograms := int32(v1RequestSeries), int32(v1SeriesHistograms)
 	if v == version2 {
 		series, histograms = v2RequestSeries, v2SeriesHistograms
 	}
-	old := 0
+	old, newest := 0, int64(math.MinInt64)
 	for old < peekSeries {
 		f, _, size := nextField(body)
 		if size == 0 {
@@ -29,11 +31,14 @@ func looksCurrent(v version, body []byte, since int64) bool {
 			continue
 		}
 		if t >= since {
-			return true
+			return t
 		}
-		old++
+		old, newest = old+1, max(newest, t)
 	}
-	return old == 0
+	if old == 0 {
+		return since
+	}
+	return newest
 }
 
 // firstTime returns the time of the first sample of a TimeSeries, given the number of its field for histograms.

@@ -45,16 +45,22 @@ func TestABodyIsClassifiedByItsFirstSeries(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			body, err := c.request.Marshal()
 			require.NoError(t, err)
-			require.Equal(t, c.current, looksCurrent(c.version, body, exampleTime))
+			want := int64(exampleTime - 1)
+			if c.current {
+				want = exampleTime
+			}
+			require.Equal(t, want, peekNewest(c.version, body, exampleTime))
 		})
 	}
 }
 
-func FuzzLooksCurrent(f *testing.F) {
+func FuzzPeekNewest(f *testing.F) {
 	f.Add(exampleBodyV1(2))
 	f.Add(exampleBodyV2(2))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		require.True(t, looksCurrent(version1, body, math.MinInt64))
-		require.True(t, looksCurrent(version2, body, math.MinInt64))
+		for _, v := range []version{version1, version2} {
+			first, newest := peekNewest(v, body, math.MinInt64), peekNewest(v, body, math.MaxInt64)
+			require.LessOrEqual(t, first, newest)
+		}
 	})
 }

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 )
 
 // shedBacklogError marks the error of a request that was shed as a backlog.
-type shedBacklogError struct{ error }
+type shedBacklogError struct {
+	error
+	sample time.Time // of one of its samples
+}
 
 // Unwrap returns the error.
 func (e shedBacklogError) Unwrap() error { return e.error }
@@ -21,7 +25,7 @@ func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
 		return
 	}
 	if code := status(err); code == http.StatusTooManyRequests || code >= http.StatusInternalServerError {
-		_, backlog := errors.AsType[shedBacklogError](err)
-		h.config.Retry(ctx, tenant, backlog)
+		backlog, _ := errors.AsType[shedBacklogError](err)
+		h.config.Retry(ctx, tenant, backlog.sample)
 	}
 }

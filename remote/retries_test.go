@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,7 +26,7 @@ func TestOnlyRequestsThatSendersRepeatAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			told := false
-			h := &Handler{config: Config{Retry: func(context.Context, string, bool) { told = true }}}
+			h := &Handler{config: Config{Retry: func(context.Context, string, time.Time) { told = true }}}
 			h.noteRetry(t.Context(), "acme", c.err)
 			require.Equal(t, c.want, told)
 		})

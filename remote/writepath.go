@@ -135,7 +135,7 @@ func (s *sending) admit(ctx context.Context, a *admission, q *request) error {
 	}
 	bytes := q.held.held.Load() + s.whole.held.Load()
 	a.continued, s.begun = s.begun, true
-	a.try(bytes, func(since int64) bool { return max(q.Newest, q.newest()) >= since })
+	a.try(bytes, func(int64) int64 { return max(q.Newest, q.newest()) })
 	if a.admitted {
 		return nil
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/ruler/backlog"
@@ -32,12 +33,12 @@ func (s *ruleService) newBacklogWatcher(o Options) *backlog.Watcher {
 }
 
 // noteRetry tells the watcher that a sender has to repeat a request.
-func (s *ruleService) noteRetry(ctx context.Context, name string, old bool) {
+func (s *ruleService) noteRetry(ctx context.Context, name string, sample time.Time) {
 	if ctx.Value(ruleResults{}) != nil {
 		return
 	}
 	if tenant, found, err := s.meta.Client.Tenant(ctx, name); found && err == nil {
-		s.backlog.Shed(tenant.ID, old)
+		s.backlog.Shed(tenant.ID, sample)
 	}
 }
 

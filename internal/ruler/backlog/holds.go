@@ -19,8 +19,8 @@ const (
 	MaxSilence = 30 * time.Second
 	// maxHeadStart is how much older than an interruption the samples of its backlog may be.
 	maxHeadStart = time.Minute
-	// maxResumed is the age up to which a starting node awaits the samples that it expected when it stopped.
-	maxResumed = time.Hour
+	// maxRestart is for how long a node may be away and still await its backlog. Later, that has gone to others.
+	maxRestart = 2 * maxBackoff
 )
 
 // hold says that samples from one time on are expected until another time.
@@ -87,15 +87,18 @@ func (s *senders) appended(now, oldest time.Time, failed bool) {
 	}
 }
 
-// shed notes a request that was rejected before its samples were read.
-func (s *senders) shed(now time.Time, backlog bool) {
+// shed notes a request that was rejected before it was stored. Of its samples, at most one is known.
+func (s *senders) shed(now, sample time.Time) {
+	if !sample.IsZero() {
+		if !sample.Before(s.floor(now)) { // an older one is of an import
+			s.failed(now, sample)
+		}
+		return
+	}
 	if now.Sub(s.shedding.ended) > maxBackoff {
 		s.shedding.began = now
 	}
 	s.shedding.ended = now
-	if backlog && !s.position.at(now).IsZero() { // it has not moved, although current samples may pass
-		s.position.until = now.Add(maxBackoff)
-	}
 	s.failed(now, earlier(s.shedding.began, s.position.at(now)))
 }
 

@@ -65,8 +65,8 @@ func New(config Config) *Watcher {
 		tenants: make(map[quorate.TenantID]*senders), reports: make(map[quorate.NodeID]report),
 	}
 	w.served = w.servedMarker.time
-	if time.Since(w.expectedMarker.time) < maxResumed {
-		w.resumed = hold{from: w.expectedMarker.time, until: wallClock().Add(maxBackoff)}
+	if expected := w.expectedMarker.time; expected.After(time.Unix(0, 0)) {
+		w.resumed = hold{from: expected, until: w.served.Add(maxRestart)}
 	}
 	w.handleReports()
 	return w
@@ -181,9 +181,9 @@ func (w *Watcher) wasAway() bool {
 }
 
 func (w *Watcher) noteReadyLocked(now time.Time) {
-	began := w.resumed.from // a restart during a backlog counts as an outage, since the tenants are forgotten
+	began := w.resumed.at(now) // a restart during a backlog counts as an outage, since the tenants are forgotten
 	if w.inOutageLocked(now) {
-		began = earlier(began, w.served)
+		began = earlier(w.resumed.from, w.served)
 	}
 	if !began.IsZero() {
 		w.outage = interruption{began: began, ended: now}

@@ -83,7 +83,7 @@ func (n *node) start() {
 func (n *node) write(sample time.Time, err error) {
 	n.Appended(tenant, &wire.WriteRequest{Timestamps: []int64{sample.UnixMilli()}}, err)
 	if err != nil && isRetried(err) {
-		n.Shed(tenant, false)
+		n.Shed(tenant, time.Time{})
 	}
 }
 
@@ -201,37 +201,56 @@ func TestABacklogThatIsShedIsAwaited(t *testing.T) {
 			c.pass(66 * time.Second)
 			c.expects(began)
 			c.nodes[0].write(time.Now(), nil)
-			c.nodes[0].Shed(tenant, false)
+			c.nodes[0].Shed(tenant, time.Time{})
 			c.nodes[0].write(began, nil)
 		}
 	})
 }
 
 func TestABacklogOfWhichNothingPassesIsAwaited(t *testing.T) {
-	for _, backlog := range []bool{true, false} {
-		inCluster(t, func(_ *testing.T, c *cluster) {
-			began := c.outage(10 * time.Minute)
-			c.pass(2 * time.Second)
-			c.nodes[0].write(began, nil)
-			for range 400 {
-				c.nodes[0].write(time.Now(), nil)
-				c.nodes[0].Shed(tenant, backlog)
-				c.pass(time.Second)
-			}
-			if backlog {
-				c.expects(began)
-			} else {
+	inCluster(t, func(_ *testing.T, c *cluster) {
+		began := c.outage(10 * time.Minute)
+		for range 400 {
+			c.pass(time.Second)
+			c.nodes[0].write(time.Now(), nil)
+			c.nodes[0].Shed(tenant, began)
+		}
+		c.expects(began)
+	})
+}
+
+func TestRejectionsOfOthersDoNotProlongABacklogThatHasArrived(t *testing.T) {
+	for name, sample := range map[string]time.Time{"current samples": {}, "an import": time.Unix(1000, 0)} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(_ *testing.T, c *cluster) {
+				began := c.outage(10 * time.Minute)
+				c.pass(2 * time.Second)
+				c.nodes[0].write(began, nil)
+				for range 200 {
+					c.nodes[0].write(time.Now(), nil)
+					c.nodes[0].Shed(tenant, sample)
+					c.pass(time.Second)
+				}
 				c.expectsNothing(tenant)
-			}
+			})
 		})
 	}
+}
+
+func TestAnOutageDuringABacklogForgetsNeither(t *testing.T) {
+	inCluster(t, func(_ *testing.T, c *cluster) {
+		sent := c.nodes[0].reject(4 * time.Minute)
+		c.outage(10 * time.Minute)
+		c.pass(2 * time.Second)
+		c.expects(sent)
+	})
 }
 
 func TestASenderThatFallsBehindByRejectionsIsAwaited(t *testing.T) {
 	inCluster(t, func(_ *testing.T, c *cluster) {
 		sent := time.Now()
 		for second := range 600 {
-			c.nodes[0].Shed(tenant, false)
+			c.nodes[0].Shed(tenant, time.Time{})
 			c.nodes[0].write(sent, nil)
 			if c.pass(time.Second); second > 30 {
 				c.expects(sent)
@@ -289,7 +308,7 @@ func TestARestartBringsBackNoBacklogThatIsOver(t *testing.T) {
 		},
 		"a long absence": func(n *node) {
 			n.reject(4 * time.Minute)
-			n.restart(maxResumed)
+			n.restart(maxRestart + time.Second)
 		},
 		"a crash loop": func(n *node) {
 			n.reject(4 * time.Minute)
@@ -311,7 +330,7 @@ func TestARestartBringsBackNoBacklogThatIsOver(t *testing.T) {
 func TestRejectedWritesAreAwaited(t *testing.T) {
 	for name, reject := range map[string]func(*node, time.Time){
 		"by the storage": func(n *node, sample time.Time) { n.write(sample, errFull) },
-		"unread":         func(n *node, _ time.Time) { n.Shed(tenant, false) },
+		"unread":         func(n *node, _ time.Time) { n.Shed(tenant, time.Time{}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, func(_ *testing.T, c *cluster) {
@@ -360,7 +379,7 @@ func TestAHealthyClusterExpectsNothingAndIsSilent(t *testing.T) {
 		"invalid samples":      func(n *node) { n.write(time.Now().Add(-20*time.Second), quorate.Errorf(quorate.Invalid, "no name")) },
 		"some requests are shed": func(n *node) {
 			n.write(time.Now(), nil)
-			n.Shed(tenant, false)
+			n.Shed(tenant, time.Time{})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

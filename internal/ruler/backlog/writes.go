@@ -24,13 +24,13 @@ func (w *Watcher) Appended(tenant quorate.TenantID, request *wire.WriteRequest, 
 	s.appended(now, oldestSample(request, s.floor(now), now), failed)
 }
 
-// Shed notes that a sender has been told to repeat a request, whose samples may be unknown.
-// With backlog, they are known to be old.
-func (w *Watcher) Shed(tenant quorate.TenantID, backlog bool) {
+// Shed notes that a sender has been told to repeat a request. sample is the time of one of its
+// samples, or zero if they are unknown.
+func (w *Watcher) Shed(tenant quorate.TenantID, sample time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	w.sendersLocked(tenant, now).shed(now, backlog)
+	w.sendersLocked(tenant, now).shed(now, sample)
 }
 
 // sendersLocked returns a tenant's senders, which share the cluster's outage.
