@@ -167,6 +167,18 @@ func TestAFullNodeIsReplacedByOneWithSlightlyLessMemory(t *testing.T) {
 	require.True(t, s.isEmpty("n3"))
 }
 
+func TestAFullNodeIsReplacedByAnOlderOne(t *testing.T) {
+	s := filled(t, "abc", 6, 0.95)
+	s.add("a")
+	s.drain("n1")
+	s.run(time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n1"))
+	s.apply(clusterstate.UndrainNode{Node: metatest.Node("n1", 1)})
+	s.down["n4"] = true
+	s.runWithin(1, time.Hour, time.Minute)
+	require.True(t, s.isEmpty("n4"))
+}
+
 func TestManySmallMovesDoNotCreepPastTheLimit(t *testing.T) {
 	s := filled(t, "aaaaaa", 128, 0.82)
 	s.down["n6"] = true

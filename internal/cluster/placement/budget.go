@@ -19,8 +19,8 @@ const (
 	maxFillForMissing = 1.0
 	// maxFillAmongFull applies if all sets of the node have another live member that is about as full. The
 	// fullest member limits a set, so the move harms none. Without this, a node that was at its limit
-	// could not be replaced by an equal one. That member must have joined the cluster earlier, or two
-	// nodes could each raise the other's limit by fillTolerance, move after move.
+	// could not be replaced by an equal one. That member must have joined the cluster earlier, or hold all
+	// those sets. Otherwise, two nodes could each raise the other's limit by fillTolerance, move after move.
 	maxFillAmongFull = 1.1
 )
 
@@ -171,18 +171,24 @@ func (b *budget) hasMemory(n *node, open []demand, during quorate.TimeRange, rea
 	if fill > maxFillAmongFull {
 		return false
 	}
+	open = slices.DeleteFunc(slices.Clone(open), func(d demand) bool { return !d.during.Overlaps(during.Start, during.End-1) })
 	asFull := func(m clusterstate.Member) bool {
 		other := b.cluster.nodeOf(m)
 		if other == n || other == b.lost || other.Absent {
 			return false
 		}
 		theirs, _ := peak(other, b.accounts[other.index].open, during)
-		return aboutAsFull(theirs, fill) && (other.index < n.index || reason == Replicas)
+		return aboutAsFull(theirs, fill) && (reason == Replicas || other.index < n.index || holdsAll(other, open))
 	}
-	harmed := func(d demand) bool {
-		return d.during.Overlaps(during.Start, during.End-1) && !slices.ContainsFunc(d.members, asFull)
-	}
-	return !slices.ContainsFunc(open, harmed)
+	return !slices.ContainsFunc(open, func(d demand) bool { return !slices.ContainsFunc(d.members, asFull) })
+}
+
+func holdsAll(n *node, sets []demand) bool {
+	return !slices.ContainsFunc(sets, func(d demand) bool { return !d.isOn(n) })
+}
+
+func (d demand) isOn(n *node) bool {
+	return slices.ContainsFunc(d.members, func(m clusterstate.Member) bool { return m.Node == n.ID })
 }
 
 func fillLimit(reason Reason) float64 {

@@ -1,8 +1,6 @@
 package placement
 
 import (
-	"slices"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -66,7 +64,7 @@ func (b *budget) rehearse(lost *node, repairs []repair) Shortage {
 func (b *budget) addToAny(d demand, nodes []*node, from int) (all Shortage) {
 	for i := range nodes {
 		n := nodes[(from+i)%len(nodes)]
-		if slices.ContainsFunc(d.members, func(m clusterstate.Member) bool { return m.Node == n.ID }) {
+		if d.isOn(n) {
 			continue
 		}
 		s := b.lacks(n, d, Repair)
