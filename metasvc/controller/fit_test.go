@@ -336,13 +336,18 @@ func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {
 }
 
 func TestNewSetsHaveAMajorityOfUnimpairedNodes(t *testing.T) {
-	s := filled(t, "aaaaaa", 6, 0.2)
-	s.controller.cfg.Impaired = func(n quorate.NodeID) bool { return n.Name == "n1" || n.Name == "n2" }
-	s.run(5*metatest.Day, time.Hour)
-	require.NotEmpty(t, s.setsAt(s.now))
-	for _, set := range s.setsAt(s.now) {
-		fit := slices.DeleteFunc(slices.Clone(set.Members), func(m clusterstate.Member) bool { return s.controller.cfg.Impaired(m.Node) })
-		require.GreaterOrEqual(t, len(fit), 2, "%v", set.Members)
+	for _, zones := range []string{"aaaaaa", "abcabcabcabc"} {
+		s := filled(t, zones, len(zones), 0.2)
+		s.controller.cfg.Impaired = func(n quorate.NodeID) bool { return n.Name == "n1" || n.Name == "n2" }
+		s.run(4*metatest.Day, 2*time.Hour)
+		for range 10 {
+			s.run(metatest.Day, 4*time.Hour)
+			require.NotEmpty(t, s.setsAt(s.now))
+			for _, set := range s.setsAt(s.now) {
+				fit := slices.DeleteFunc(slices.Clone(set.Members), func(m clusterstate.Member) bool { return s.controller.cfg.Impaired(m.Node) })
+				require.GreaterOrEqual(t, len(fit), 2, "%v", set.Members)
+			}
+		}
 	}
 }
 

@@ -32,5 +32,6 @@ func scatter(sets [][]*node, chance *rand.Rand) {
 }
 
 func mayReplace(members []*node, from, to *node) bool {
-	return !slices.Contains(members, to) && compareFitness(to, from) <= 0 && zoneGain(members, from, to.Zone) >= 0
+	asFit := compareFitness(to, from) <= 0 && to.Impaired == from.Impaired
+	return asFit && !slices.Contains(members, to) && zoneGain(members, from, to.Zone) >= 0
 }
