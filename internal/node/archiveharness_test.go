@@ -146,7 +146,7 @@ type sample struct {
 
 // exportPath asks for all that tests write. Without a start, an export visits each day since 1970.
 func (n *Node) exportPath() string {
-	return fmt.Sprint("/api/v1/export?match[]=m&start=", n.options.Now().Add(-100*day).Unix())
+	return fmt.Sprint("/api/v1/export?match[]=m&start=", n.options.Now().Add(-200*day).Unix())
 }
 
 // exported returns the samples of a tenant, sorted.
