@@ -136,7 +136,7 @@ func (s *State) refound(set *ReplicaSet, c Refound, term uint64) IntentResult {
 	}
 	s.Last.Replica++
 	founder := Member{Node: c.Node, Replica: quorate.ReplicaID(s.Last.Replica)}
-	refounding := Refounding{Source: c.Source, Partial: c.LostUntil != 0 || c.IfUnwritten, Former: set.Holders()}
+	refounding := Refounding{Source: c.Source, Partial: c.LostUntil != 0 || c.IfUnwritten, Former: set.replacedByRefounding(s.Format())}
 	after.State, after.Moved = ReplicaSetOpen, true
 	after.Members, after.Formed, after.Joined = []Member{founder}, []quorate.ReplicaID{founder.Replica}, nil
 	after.Reports, after.Sealed, after.Done, after.Rewritten, after.Purged = nil, nil, nil, false, PurgeMark{}

@@ -48,6 +48,22 @@ func TestProtocol36EverySetCanBeRefounded(t *testing.T) {
 	require.NotZero(t, refounded)
 }
 
+func TestProtocol36AReplicaWhoseJoinWasGivenUpLeavesAfterARefounding(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	set := func() *clusterstate.ReplicaSet { return leader.Machine.Snapshot().Sets[1] }
+	leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: leader.Term},
+		clusterstate.AdmitNode{Node: metatest.NodeSpec("n2", "a")}, metatest.PlanOn(metatest.Hours(0, 24), "n1"))
+	member := set().Members[0]
+	leader.Must(t, clusterstate.ReportFormed{Set: 1, Replica: member.Replica}, clusterstate.BeginMembers{Set: 1, Add: metatest.Node("n2", 1), Term: leader.Term})
+	joining, _, _ := set().MemberChange()
+	leader.Must(t, clusterstate.CancelIntent{Set: 1, Intent: set().Intent.ID})
+
+	leader.Must(t, clusterstate.Refound{Set: 1, Version: set().Bounds.Version, Node: member.Node, Source: member.Replica})
+	leader.Must(t, clusterstate.ConfirmIntent{Set: 1, Intent: set().Intent.ID, LogIndex: 1 << 40})
+	require.Equal(t, []clusterstate.Member{member, joining}, set().Left)
+	require.NoError(t, leader.Machine.Snapshot().Check())
+}
+
 func TestProtocol36RestoredMetadataDoNotProveThatASetIsUnwritten(t *testing.T) {
 	set := clusterstate.ReplicaSet{ID: 7, Unwritten: true}
 	require.True(t, set.KnownUnwritten(100))

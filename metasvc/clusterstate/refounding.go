@@ -50,6 +50,19 @@ func (s *ReplicaSet) Holders() []Member {
 	return holders
 }
 
+// givenUpLeavesFormat is the first format in which a refounding replaces a replica whose join was given up.
+const givenUpLeavesFormat quorate.Format = 15
+
+// replacedByRefounding returns the replicas that must leave after a refounding. Only the intent names one
+// whose join was given up. If it stayed, no other replica of the set could join on its node.
+func (s *ReplicaSet) replacedByRefounding(format quorate.Format) []Member {
+	_, remove, _ := s.MemberChange()
+	if remove.Replica == 0 || s.HasMember(remove.Replica) || format < givenUpLeavesFormat {
+		return s.Holders()
+	}
+	return withMember(s.Holders(), remove)
+}
+
 // KnownUnwritten reports whether the metadata at an index prove that the set has never
 // accepted a write. Restored metadata prove nothing about older sets, because the
 // record of the first write may be among the lost entries.
