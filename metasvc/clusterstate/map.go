@@ -290,6 +290,19 @@ func (m *Map) SetsOn(node quorate.NodeID) iter.Seq2[*ReplicaSet, quorate.Replica
 	}
 }
 
+// GivenUpOn yields the ReplicaSets with a replica on a node whose join was given up, by ID, each
+// with that replica. It is no member, but may be a voter until the set's leader has removed it.
+func (m *Map) GivenUpOn(node quorate.NodeID) iter.Seq2[*ReplicaSet, quorate.ReplicaID] {
+	return func(yield func(*ReplicaSet, quorate.ReplicaID) bool) {
+		for _, s := range m.tables.sets.onNode[node] {
+			givenUp, found := s.givenUp()
+			if found && givenUp.Node == node && !yield(s, givenUp.Replica) {
+				return
+			}
+		}
+	}
+}
+
 // LeftOn yields the ReplicaSets that a replica of a node has left, by ID, each with
 // that replica. The node must move the replica's files away and report it
 // (Client.ReportLeft).

@@ -34,6 +34,12 @@ func (s *ReplicaSet) MemberChange() (add, remove Member, underWay bool) {
 	return decodeMembers(s.Intent.Payload)
 }
 
+// givenUp returns the replica whose join was given up, while the set's leader has yet to remove it.
+func (s *ReplicaSet) givenUp() (_ Member, found bool) {
+	_, remove, _ := s.MemberChange()
+	return remove, remove.Replica != 0 && !s.HasMember(remove.Replica)
+}
+
 // MayForm reports whether a replica may create its directory from the set's
 // genesis. It must be a member that has not reported the genesis yet, and no change
 // of members may have begun. After such a change, the set no longer has the

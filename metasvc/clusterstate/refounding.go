@@ -56,11 +56,11 @@ const givenUpLeavesFormat quorate.Format = 15
 // replacedByRefounding returns the replicas that must leave after a refounding. Only the intent names one
 // whose join was given up. If it stayed, no other replica of the set could join on its node.
 func (s *ReplicaSet) replacedByRefounding(format quorate.Format) []Member {
-	_, remove, _ := s.MemberChange()
-	if remove.Replica == 0 || s.HasMember(remove.Replica) || format < givenUpLeavesFormat {
+	givenUp, found := s.givenUp()
+	if !found || format < givenUpLeavesFormat {
 		return s.Holders()
 	}
-	return withMember(s.Holders(), remove)
+	return withMember(s.Holders(), givenUp)
 }
 
 // KnownUnwritten reports whether the metadata at an index prove that the set has never

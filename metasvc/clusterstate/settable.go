@@ -12,7 +12,7 @@ import (
 // a change copies only the lists that it touches, and sorts nothing again (BenchmarkHundredNodes).
 type setTable struct {
 	all setList
-	// onNode has the sets that name each node: as a member, as joining, or as having left.
+	// onNode has the sets that name each node: as a member, as joining, as given up, or as having left.
 	onNode map[quorate.NodeID]setList
 }
 
@@ -63,6 +63,9 @@ func (s *ReplicaSet) namedNodes() []quorate.NodeID {
 	}
 	if add, _, _ := s.MemberChange(); add.Replica != 0 {
 		nodes = append(nodes, add.Node)
+	}
+	if givenUp, found := s.givenUp(); found {
+		nodes = append(nodes, givenUp.Node)
 	}
 	return nodes
 }

@@ -255,6 +255,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 			}
 		}
 	}
+	due = append(due, m.dueOfGivenUpLocked(current, now)...)
 	m.metrics.disputed.Set(float64(disputed))
 	m.findings.prune(current)
 	slices.SortFunc(due, byUrgency)

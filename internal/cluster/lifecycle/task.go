@@ -14,6 +14,7 @@ const (
 	workNone         work = ""
 	workOpen         work = "open"
 	workReopen       work = "reopen"
+	workOpenGivenUp  work = "open given up"
 	workSeal         work = "seal"
 	workSwap         work = "swap"
 	workClear        work = "clear"
@@ -56,6 +57,8 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 		t.run, t.lane = m.open, m.openers
 	case workReopen:
 		t.run, t.lane = m.handleFailure, m.openers
+	case workOpenGivenUp:
+		t.run, t.lane = m.openGivenUp, m.openers
 	case workSeal:
 		t.run, t.lane = m.seal, m.workers
 	case workSwap:
@@ -138,7 +141,7 @@ func (t *task) harmless() bool {
 	switch t.what {
 	case workOpen, workReopen:
 		return !t.set.MayForm(t.r.id)
-	case workOpenSealed, workRebuild:
+	case workOpenGivenUp, workOpenSealed, workRebuild:
 		return true
 	default:
 		return false
