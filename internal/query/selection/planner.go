@@ -78,10 +78,17 @@ func (p *planner) run(ctx context.Context, matchers []*labels.Matcher) error {
 	if err != nil || !possible {
 		return err
 	}
-	if len(terms) > 0 && !terms[0].negated && terms[0].pattern == nil {
+	bound, terms := p.bindable(terms)
+	switch {
+	case len(bound) > 0:
+		err = p.bind(ctx, bound, p.ix.Scope(bound[0].size))
+	case len(terms) > 0 && terms[0].names():
 		p.candidates = p.ix.Scope(terms[0].size)
-	} else {
+	default:
 		p.candidates = p.ix.Own(p.ix.Scope(p.Series))
+	}
+	if err != nil || len(p.candidates) == 0 {
+		return err
 	}
 	return p.applyTerms(ctx, terms)
 }

@@ -141,6 +141,27 @@ func (s Set) Intersect(o Set) Set {
 	return both
 }
 
+// Union returns the numbers that either set has.
+func (s Set) Union(o Set) Set {
+	switch {
+	case len(o) == 0:
+		return s
+	case len(s) == 0:
+		return o
+	}
+	either, end := make(Set, 0, len(s)+len(o)), uint32(0)
+	for len(s)+len(o) > 0 {
+		if len(s) == 0 || len(o) > 0 && o[0].Start < s[0].Start {
+			s, o = o, s
+		}
+		if r := s[0]; r.End > end {
+			either, end = either.Append(max(r.Start, end), r.End), r.End
+		}
+		s = s[1:]
+	}
+	return either
+}
+
 // Without returns the numbers that o does not have.
 func (s Set) Without(o Set) Set {
 	if len(o) == 0 {

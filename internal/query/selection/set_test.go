@@ -49,7 +49,9 @@ func TestSetsEqualSortedNumbers(t *testing.T) {
 			require.Equal(t, first, bits.First(r.Start, r.End))
 			require.Equal(t, first < r.End, b.Overlaps(r.Start, r.End))
 		}
-		check("union", union.Set(), slices.Compact(slices.Sorted(slices.Values(slices.Concat(inA, inB)))), func(uint32) bool { return true })
+		inEither := slices.Compact(slices.Sorted(slices.Values(slices.Concat(inA, inB))))
+		check("union of runs", union.Set(), inEither, func(uint32) bool { return true })
+		check("union", a.Union(b), inEither, func(uint32) bool { return true })
 	}
 }
 
