@@ -114,6 +114,7 @@ type Evaluator struct {
 	starts   Starts  // of the samples that the function sees
 
 	filled []bool  // see Result.Filled
+	marked Span    // the longest run of steps that markFilled has marked
 	notes  []Notes // of the floats at each step; nil until there are some
 
 	histograms *histogramEvaluator // nil until there are some
@@ -231,7 +232,18 @@ func (e *Evaluator) setWindows(times []int64) {
 	ws := &e.windows
 	ws.set(e.plan, times, e.vectors)
 	for _, s := range ws.stretches {
-		Fill(e.filled[ws.first:][s.from:s.to], true)
+		e.markFilled(Span{ws.first + int(s.from), ws.first + int(s.to)})
+	}
+}
+
+// markFilled marks steps as filled. Most series have the steps of an earlier one.
+func (e *Evaluator) markFilled(steps Span) {
+	if steps.First >= e.marked.First && steps.End <= e.marked.End {
+		return
+	}
+	Fill(e.filled[steps.First:steps.End], true)
+	if steps.Count() > e.marked.Count() {
+		e.marked = steps
 	}
 }
 

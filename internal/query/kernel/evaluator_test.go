@@ -268,6 +268,28 @@ func TestARowOfHistogramsIsReservedWhileItGrows(t *testing.T) {
 
 // BenchmarkRow sums 12 hours of a counter that ends with a stale marker. Its times are those of the
 // series before, regular ones of its own, or those of cAdvisor, which may lie on both sides of a step.
+func TestWindowsEndAtTheRightSampleWhateverTheJitter(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	for range 3000 {
+		interval, step := 1+rng.Int64N(100), 1+rng.Int64N(1<<rng.IntN(12))
+		times, jitter := make([]int64, 1+rng.IntN(1<<rng.IntN(10))), 1+rng.Int64N(interval)
+		for i, at := 0, int64(-500); i < len(times); i++ {
+			at += interval * (1 + 40*(rng.Int64N(200)/199))
+			times[i] = at + rng.Int64N(jitter)
+		}
+		start, want := rng.Int64N(2000)-1000, make([]int32, 1+rng.IntN(300))
+		for i := range want {
+			n, _ := slices.BinarySearch(times, start+int64(i)*step+1)
+			want[i] = int32(n)
+		}
+		for _, vectors := range []bool{false, hasVectors()} {
+			got := make([]int32, len(want))
+			countUpTo(got, times, start, step, vectors)
+			require.Equal(t, want, got)
+		}
+	}
+}
+
 func BenchmarkRow(b *testing.B) {
 	for name, f := range map[string]Function{"newest": Newest, "rate": Rate, "irate": InstantRate, "max": MaxOverTime} {
 		for times, jitter := range map[string]int64{"shared": 1, "regular": 1, "jittered": 15_000, "straddling": 50_000} {

@@ -79,7 +79,7 @@ func (e *Evaluator) steadyRow(s *Steady) (first int, row []float64, samples Samp
 	if n <= 0 {
 		return 0, nil, samples
 	}
-	Fill(e.filled[first:first+n], true)
+	e.markFilled(Span{first, first + n})
 	samples = Samples{int64(n), int64(n), int64(n)}
 	value := e.single(s.value)
 	if len(value) == 0 {

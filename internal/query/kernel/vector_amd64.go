@@ -68,10 +68,15 @@ func vectorNewest(row []float64, to []int32, values []float64) int
 //go:noescape
 func vectorInstantRates(row []float64, to []int32, values, seconds []float64) int
 
-// vectorCountEvenly is countEvenly for a positive n.
+// vectorCountEvenly continues countUpTo after a positive count of n, as long as each step adds stride.
 //
 //go:noescape
 func vectorCountEvenly(counts []int32, times []int64, n, stride int, t, step int64) int
+
+// vectorCountNearly is all of countNearly.
+//
+//go:noescape
+func vectorCountNearly(counts []int32, times []int64, n, stride int, t, step int64) int
 
 // vectorEnough passes windows with at least some samples, and adds these to counted.
 //

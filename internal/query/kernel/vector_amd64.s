@@ -553,6 +553,53 @@ done:
 	MOVQ AX, ret+80(FP)
 	RET
 
+TEXT ·vectorCountNearly(SB), NOSPLIT, $0-88
+	MOVQ         counts_base+0(FP), DI
+	MOVQ         counts_len+8(FP), CX
+	MOVQ         times_base+24(FP), SI
+	MOVQ         times_len+32(FP), R8
+	MOVQ         n+48(FP), BX
+	MOVQ         stride+56(FP), DX
+	VPBROADCASTQ t+64(FP), Y6
+	VPBROADCASTQ step+72(FP), Y7
+	SUBQ         $2, BX
+	SHLQ         $const_strideBits, BX
+	ADDQ         $const_halfStride, BX // predicted
+	XORL         AX, AX
+	SUBQ         $4, R8
+	JL           done
+	TESTQ        CX, CX
+	JZ           done
+
+loop:
+	ADDQ DX, BX
+	MOVQ BX, R9
+	SARQ $const_strideBits, R9
+	CMPQ R9, R8
+	JA   done                  // or negative
+
+	// Of four ascending times, one to three must be reached.
+	VMOVDQU   (SI)(R9*8), Y0
+	VPCMPGTQ  Y6, Y0, Y0
+	VMOVMSKPD Y0, R10
+	POPCNTL   R10, R10
+	DECL      R10
+	CMPL      R10, $2
+	JA        done
+
+	ADDL   $3, R9
+	SUBL   R10, R9
+	MOVL   R9, (DI)(AX*4)
+	VPADDQ Y7, Y6, Y6
+	INCQ   AX
+	CMPQ   AX, CX
+	JB     loop
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+80(FP)
+	RET
+
 TEXT ·vectorEnough(SB), NOSPLIT, $0-72
 	MOVQ         from_base+0(FP), R8
 	MOVQ         from_len+8(FP), CX

@@ -26,6 +26,8 @@ func vectorInstantRates(_ []float64, _ []int32, _, _ []float64) int { return 0 }
 
 func vectorCountEvenly(_ []int32, _ []int64, _, _ int, _, _ int64) int { return 0 }
 
+func vectorCountNearly(_ []int32, _ []int64, _, _ int, _, _ int64) int { return 0 }
+
 func vectorEnough(_, _ []int32, _ int32, _ *int64) int { return 0 }
 
 func vectorIncreases(_, _, _ []float64, _ float64) int { return 0 }

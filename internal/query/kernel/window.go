@@ -83,14 +83,13 @@ func (ws *windows) set(p *Plan, times []int64, vectors bool) {
 // farSamples is the distance from which the end of a window is found by a binary search.
 const farSamples = 32
 
-// unevenSteps is for how many steps samples are expected to stay uneven.
-const unevenSteps = 32
-
 // countUpTo writes the number of times up to t, t+step and so on.
 func countUpTo(counts []int32, times []int64, t, step int64, vectors bool) {
-	n, misses := 0, 0
+	n, stride, nearly := 0, strideOf(times, step), countNearly
+	if vectors {
+		nearly = vectorCountNearly
+	}
 	for len(counts) > 0 {
-		before := n
 		if far := n + farSamples; far < len(times) && times[far] <= t {
 			n = far + upTo(times[far:], t)
 		}
@@ -98,49 +97,46 @@ func countUpTo(counts []int32, times []int64, t, step int64, vectors bool) {
 			n++
 		}
 		counts[0] = int32(n)
-		done, stride := 1, n-before
-		if vectors && n > 0 && len(counts) > lanes {
-			done += vectorCountEvenly(counts[1:], times, n, stride, t+step, step)
+		done := 1
+		if vectors && n > 0 {
+			done += vectorCountEvenly(counts[1:], times, n, (stride+halfStride)>>strideBits, t+step, step)
 		}
-		done += countEvenly(counts[done:], times, int(counts[done-1]), stride, t+int64(done)*step, step)
-		if misses++; done > unevenSteps/2 {
-			misses = 0
-		} else if misses > 4 {
-			done += countUnevenly(counts[done:min(done+unevenSteps, len(counts))], times, int(counts[done-1]), stride, t+int64(done)*step, step)
-		}
+		done += nearly(counts[done:], times, int(counts[done-1]), stride, t+int64(done)*step, step)
 		counts, n, t = counts[done:], int(counts[done-1]), t+int64(done)*step
 	}
 }
 
-// countUnevenly is countEvenly for steps that add up to two samples more or fewer. It has no branch on
-// how many they are: the processor cannot predict that.
-func countUnevenly(counts []int32, times []int64, n, stride int, t, step int64) int {
+// A stride has strideBits after its point.
+const (
+	strideBits = 16
+	halfStride = 1 << (strideBits - 1)
+)
+
+// strideOf returns the average number of times in a step, but at most all.
+func strideOf(times []int64, step int64) int {
+	span := float64(times[len(times)-1]) - float64(times[0])
+	share := min(float64(step)/max(span, 1), 1)
+	return int(share * float64(len(times)-1) * (1 << strideBits))
+}
+
+// countNearly continues countUpTo after a count of n, as long as each count is within one of what the stride
+// predicts. It returns the number of these steps. No step waits for the one before, and none has a branch
+// that depends on jitter, which the processor could not predict.
+func countNearly(counts []int32, times []int64, n, stride int, t, step int64) int {
 	reached := func(at int64) (one int) {
 		if at <= t {
 			one = 1
 		}
 		return one
 	}
-	least := max(stride-2, 0)
+	predicted := (n-2)<<strideBits + halfStride // the first of four times around the count
 	for i := range counts {
-		if n += least; n <= 0 || n+4 >= len(times) || times[n-1] > t || times[n+4] <= t {
+		predicted += stride
+		at := predicted >> strideBits
+		if at < 0 || at > len(times)-4 || times[at] > t || times[at+3] <= t {
 			return i
 		}
-		n += (reached(times[n]) + reached(times[n+1])) + (reached(times[n+2]) + reached(times[n+3]))
-		counts[i] = int32(n)
-		t += step
-	}
-	return len(counts)
-}
-
-// countEvenly continues countUpTo after a count of n, as long as each step adds stride. It returns
-// the number of these steps.
-func countEvenly(counts []int32, times []int64, n, stride int, t, step int64) int {
-	for i := range counts {
-		if n += stride; n <= 0 || n >= len(times) || times[n] <= t || times[n-1] > t {
-			return i
-		}
-		counts[i] = int32(n)
+		counts[i] = int32(at + 1 + reached(times[at+1]) + reached(times[at+2]))
 		t += step
 	}
 	return len(counts)
