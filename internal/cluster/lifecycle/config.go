@@ -95,7 +95,7 @@ type Config struct {
 	FetchBytesPerSecond int64
 	// Fetchers bounds how many files are fetched in parallel. Default: 2.
 	Fetchers int
-	// Now is the clock that determines the age of the trash. Default: time.Now.
+	// Now is the clock that determines the age of the trash, and which sets are current. Default: time.Now.
 	Now func() time.Time
 	// Logger receives log messages. Default: none.
 	Logger *slog.Logger

@@ -41,6 +41,8 @@ const (
 	// idleAfter is the time without a new entry after which a memcache has no more than its
 	// plain limit. So yesterday's memory is free soon after midnight.
 	idleAfter = 30 * time.Second
+	// calmAfter is the time over which the flusher measures how fast a log grows.
+	calmAfter = 10 * time.Second
 )
 
 // FlushLimits say when to flush a replica.
@@ -105,6 +107,8 @@ type flushTarget struct {
 	defined func() int64
 	// logBytes is the replica's own FlushLimits.LogBytes.
 	logBytes int64
+	// current reports whether the set's range includes the present.
+	current func() bool
 }
 
 // flusher decides when to flush the replicas of samples and the metadata's replica. It
@@ -125,6 +129,34 @@ type unflushed struct {
 	defined int64     // its series when it was first seen
 	applied uint64
 	written time.Time // when applied was first seen
+	growth  logGrowth
+}
+
+// logGrowth measures how fast a log grows.
+type logGrowth struct {
+	since time.Time
+	bytes int64 // at that time
+	// calm reports that the log is longer than its latest growth would make it until its flush is due.
+	calm bool
+}
+
+func (g *logGrowth) observe(bytes int64, now time.Time, age time.Duration) {
+	took := now.Sub(g.since)
+	if took < calmAfter {
+		return
+	}
+	g.calm = !g.since.IsZero() && float64(bytes-g.bytes)*float64(age)/float64(took) < float64(bytes)
+	g.since, g.bytes = now, bytes
+}
+
+// endsBurst reports whether a set has taken a backlog, and is back at its usual pace. The short records of
+// a memcache are slower to query and to replay than full chunks, and waiting would make no chunk fuller.
+// Past days are left to their seal.
+func (t flushTarget) endsBurst(g logGrowth) bool {
+	if !g.calm || g.bytes < replayQuickly {
+		return false
+	}
+	return t.current() && t.memcacheBytes() >= 2*seriesBytes*t.series()
 }
 
 func newFlusher(limits FlushLimits, targets func() []flushTarget, logger *slog.Logger) *flusher {
@@ -224,9 +256,13 @@ func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) boo
 	if u.applied != status.AppliedIndex {
 		u.applied, u.written = status.AppliedIndex, now
 	}
+	u.growth.observe(status.LogBytes, now, f.limits.Age)
 	f.unflushed[status.Set] = u
 	if now.Before(f.notBefore[status.Set]) {
 		return false
+	}
+	if t.endsBurst(u.growth) {
+		return true
 	}
 	limit := f.limits.MemcacheBytes
 	if now.Sub(u.written) < idleAfter {

@@ -25,6 +25,7 @@ type fakeGroup struct {
 	takes  time.Duration
 	fails  error
 	series int64
+	past   bool
 
 	mu       sync.Mutex
 	memcache int64
@@ -68,6 +69,8 @@ func (g *fakeGroup) bytes() int64 {
 
 func (g *fakeGroup) numSeries() int64 { return g.series }
 
+func (g *fakeGroup) current() bool { return !g.past }
+
 // holding is a replica with unflushed samples of so much memory and log.
 func holding(memcache, log int64) *fakeGroup {
 	return &fakeGroup{memcache: memcache, logBytes: log, index: 10, manifest: 1}
@@ -88,7 +91,7 @@ func flusherOf(limits FlushLimits, groups ...*fakeGroup) *flusher {
 	}
 	return newFlusher(limits, func() (targets []flushTarget) {
 		for _, g := range groups {
-			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, limits.LogBytes})
+			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, limits.LogBytes, g.current})
 		}
 		return targets
 	}, slog.New(slog.DiscardHandler))
@@ -134,6 +137,29 @@ func TestMemcachesGrowWithTheirSeries(t *testing.T) {
 			if got := flushedOf(tc.groups); !slices.Equal(got, tc.want) {
 				t.Errorf("flushed %v, want %v", got, tc.want)
 			}
+		})
+	}
+}
+
+func TestABacklogIsFlushedWhenItEnds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		series, grows int64
+		past, want    bool
+	}{
+		"at the usual pace":       {series: 40_000, grows: 100 << 10, want: true},
+		"not while it goes on":    {series: 40_000, grows: 1 * mib},
+		"not with short chunks":   {series: 100_000, grows: 100 << 10},
+		"not for a seal to merge": {series: 40_000, past: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := holding(40*mib, 50*mib).of(tc.series)
+			g.past = tc.past
+			f, now := flusherOf(FlushLimits{}, g), time.Now()
+			f.pass(t.Context(), now)
+			require.Zero(t, g.flushes)
+			g.logBytes += tc.grows
+			f.pass(t.Context(), now.Add(calmAfter))
+			require.Equal(t, tc.want, g.flushes == 1)
 		})
 	}
 }
@@ -206,7 +232,7 @@ func TestTheTimesOfReplicasThatAreGoneAreForgotten(t *testing.T) {
 	f.pass(t.Context(), time.Now())
 	left := groups[:1]
 	f.targets = func() []flushTarget {
-		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, mib}}
+		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, mib, left[0].current}}
 	}
 	f.pass(t.Context(), time.Now())
 	if len(f.unflushed) != 1 {

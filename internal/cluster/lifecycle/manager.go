@@ -117,7 +117,7 @@ func New(cfg Config) (*Manager, error) {
 	if m.space, err = space.NewMeter(cfg.DataDir, cfg.Space, cfg.Free, cfg.Logger, cfg.Registerer); err != nil {
 		return nil, err
 	}
-	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes) }, cfg.Logger)
+	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes, cfg.Now) }, cfg.Logger)
 	m.merger = &merger{table: m.table, logger: m.logger, failures: m.metrics.failures}
 	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
 	m.fetcher = newFetcher(cfg, m.space, m.metrics)

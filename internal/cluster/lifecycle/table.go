@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -106,11 +107,11 @@ func (t *table) soundlySealed(current *metasvc.Map) (replicas map[quorate.Replic
 
 // flushTargets lists the replicas that can be flushed now: the metadata's, and those
 // that run on their logs.
-func (t *table) flushTargets(metadata *raftset.Group, logBytes int64) []flushTarget {
+func (t *table) flushTargets(metadata *raftset.Group, logBytes int64, now func() time.Time) []flushTarget {
 	var targets []flushTarget
 	if metadata != nil {
 		none := func() int64 { return 0 }
-		targets = append(targets, flushTarget{metadata, none, none, none, min(logBytes, metaLogBytes)})
+		targets = append(targets, flushTarget{metadata, none, none, none, min(logBytes, metaLogBytes), func() bool { return false }})
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -118,7 +119,8 @@ func (t *table) flushTargets(metadata *raftset.Group, logBytes int64) []flushTar
 		if r.group != nil {
 			shard := r.shard
 			defined := func() int64 { return shard.Footprint().Series }
-			targets = append(targets, flushTarget{r.group, shard.MemcacheBytes, shard.MemcacheSeries, defined, logBytes})
+			current := func() bool { return shard.Bounds().Range.Contains(now().UnixMilli()) }
+			targets = append(targets, flushTarget{r.group, shard.MemcacheBytes, shard.MemcacheSeries, defined, logBytes, current})
 		}
 	}
 	return targets
