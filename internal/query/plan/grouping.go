@@ -81,6 +81,11 @@ func (g grouping) keysOf(ctx context.Context, t *task, rows []row) ([]uint64, er
 
 // divide returns the groups of rows.
 func (g grouping) divide(ctx context.Context, t *task, rows []row) (groups[row], error) {
+	if g.keepsNothing() && len(rows) > 0 {
+		one := groups[row]{members: [][]row{slices.Clone(rows)}}
+		one.numbers.Add(kernel.Hash{})
+		return one, nil
+	}
 	keys, err := g.keysOf(ctx, t, rows)
 	return groupsOf(rows, keys), err
 }

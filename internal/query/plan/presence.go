@@ -41,6 +41,21 @@ func presenceOf(t *task, rows []row) (p presence, err error) {
 	return p, nil
 }
 
+// unmarked returns a presence without any mark for the life of each row.
+func unmarked(t *task, rows []row) []presence {
+	const piece = 16 << 10
+	all, left := make([]presence, len(rows)), stepsIn(rows)
+	var marks []byte
+	for i := range rows {
+		n := len(rows[i].Values)
+		if len(marks) < n {
+			marks = t.plan.buffers.Zeros(max(n, min(left, piece)))
+		}
+		all[i], marks, left = presence{lifeOf(&rows[i]), marks[:n]}, marks[n:], left-n
+	}
+	return all
+}
+
 func isGapless(values []float64) bool { return kernel.Present(values) == len(values) }
 
 func (p *presence) has(step int) bool {

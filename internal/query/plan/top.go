@@ -80,15 +80,17 @@ func (o selection) ranked(groups [][]row, k int) (out []row) {
 
 // winners returns the rows of groups at the steps at which they are selected.
 func (o selection) winners(ctx context.Context, t *task, groups [][]row, ks []float64) ([]row, error) {
-	all := slices.Concat(groups...)
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	all := groups[0]
+	if len(groups) > 1 {
+		all = slices.Concat(groups...)
+	}
 	if err := t.reserve(stepsIn(all)); err != nil {
 		return nil, err
 	}
-	chosen, marks := make([]presence, len(all)), make([]byte, stepsIn(all))
-	for i := range all {
-		n := len(all[i].Values)
-		chosen[i], marks = presence{lifeOf(&all[i]), marks[:n]}, marks[n:]
-	}
+	chosen := unmarked(t, all)
 	firsts := make([]int, len(groups)) // of each group's rows in all
 	for g := 1; g < len(groups); g++ {
 		firsts[g] = firsts[g-1] + len(groups[g-1])

@@ -3,6 +3,7 @@ package workers
 import (
 	"sync"
 	"sync/atomic"
+	"unsafe"
 )
 
 // Buffers lends one query the memory of its rows. Later queries use it again, so it needs no
@@ -52,6 +53,13 @@ func (b *Buffers) Floats(n int) []float64 {
 		b.replace(s)
 	}
 	return make([]float64, n)
+}
+
+// Zeros returns n bytes of zero. They are valid until Release.
+func (b *Buffers) Zeros(n int) []byte {
+	floats := b.Floats((n + 7) / 8)
+	clear(floats)
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(floats))), n)
 }
 
 // replace begins another slab, unless another goroutine has replaced the full one.
