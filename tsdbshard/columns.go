@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/value"
 
@@ -34,11 +35,11 @@ type columnReader struct {
 	tailStarts [tailRows]int64 // scratch space
 }
 
-// timeSource is the column that was decoded to times[at:at+decoded].
+// timeSource is the column whose rows from first on were decoded to times[at:at+decoded].
 type timeSource struct {
-	at, rows, decoded int
-	times             []byte
-	record            slabPos // of the same times in the live memcache, or 0
+	at, rows, first, decoded int
+	times                    []byte
+	record                   slabPos // of the same times in the live memcache, or 0
 }
 
 func hasHistograms(parts []part) bool {
@@ -50,13 +51,34 @@ func hasHistograms(parts []part) bool {
 	return false
 }
 
-// setRange prepares the reader for a plan. Times that were decoded for another may end too early.
+// setRange prepares the reader for a plan. Times that were decoded for another may lack rows.
 func (r *columnReader) setRange(plan *kernel.Plan) {
 	mint, maxt := plan.Range()
-	if maxt != r.maxt || plan.StartTimestamps != r.starts {
+	if mint != r.mint || maxt != r.maxt || plan.StartTimestamps != r.starts {
 		r.sources = r.sources[:0]
 	}
 	r.plan, r.mint, r.maxt, r.starts = plan, mint, maxt, plan.StartTimestamps
+}
+
+// columnArrays are the memory of columns, which would otherwise grow anew in each query.
+type columnArrays struct {
+	times  []int64
+	values []float64
+}
+
+var spareArrays = sync.Pool{New: func() any { return new(columnArrays) }}
+
+// borrowArrays gives the columns the memory of an earlier scan, until returnArrays.
+func (r *columnReader) borrowArrays() *columnArrays {
+	a := spareArrays.Get().(*columnArrays)
+	r.columns.Times, r.columns.Values, r.sources = a.times[:0], a.values[:0], r.sources[:0]
+	return a
+}
+
+func (r *columnReader) returnArrays(a *columnArrays) {
+	a.times, a.values = r.columns.Times, r.columns.Values
+	r.columns.Times, r.columns.Values, r.sources = nil, nil, r.sources[:0]
+	spareArrays.Put(a)
 }
 
 // read returns the columns of a series from its parts, which are in log order. The
@@ -126,7 +148,7 @@ func (r *columnReader) addRecordStarts(from int, blocks [][]byte, record floatRe
 	return r.addStarts(&c)
 }
 
-// addChunk adds a chunk of floats, whose times must never change. It may leave out rows after the range.
+// addChunk adds a chunk of floats, whose times must never change. It may leave out rows outside of the range.
 func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 	c := &r.columns
 	from := len(c.Values)
@@ -136,18 +158,18 @@ func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 			return r.addValues(more.Values, s)
 		}
 	}
-	maxt := r.maxt
+	mint, maxt, first := r.mint, r.maxt, 0
 	if r.starts { // their column is decoded whole
-		maxt = math.MaxInt64
+		mint, maxt = math.MinInt64, math.MaxInt64
 	}
 	r.changed = true
-	if c.Times, err = more.AppendTimesUpTo(c.Times[:from], maxt); err != nil {
+	if c.Times, first, err = more.AppendTimesIn(c.Times[:from], mint, maxt); err != nil {
 		r.sources = nil
 		return err
 	}
 	r.sources = append(r.sources[:r.added], timeSource{})
 	s := &r.sources[r.added]
-	s.at, s.rows, s.decoded, s.times = from, more.Rows, len(c.Times)-from, more.Times
+	s.at, s.rows, s.first, s.decoded, s.times = from, more.Rows, first, len(c.Times)-from, more.Times
 	r.added++
 	return r.addValues(more.Values, s)
 }
@@ -174,7 +196,7 @@ func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
 
 func (r *columnReader) addValues(column []byte, of *timeSource) (err error) {
 	c := &r.columns
-	c.Values, err = r.decoder.AppendFirst(c.Values, column, of.rows, of.decoded)
+	c.Values, err = r.decoder.AppendRows(c.Values, column, of.rows, of.first, of.decoded)
 	c.Unmarked = c.Unmarked && !r.decoder.HadRare()
 	return err
 }

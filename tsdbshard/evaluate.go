@@ -59,6 +59,7 @@ type scanner struct {
 // Scan calls visit with the samples of series.
 func (s *scanner) Scan(refs []uint32, visit func(ref uint32, c *kernel.Columns)) error {
 	defer s.columns.releaseTable()
+	defer s.columns.returnArrays(s.columns.borrowArrays())
 	return s.inBatches(refs, func(refs []uint32, live []image) error {
 		if err := s.find(refs, live); err != nil {
 			return err

@@ -23,9 +23,10 @@ func (d *ColumnDecoder) AppendColumn(dst []float64, values []byte, n int) ([]flo
 	return d.values.append(dst, values, n)
 }
 
-// AppendFirst appends the first of the n values of a column. The error wraps ErrDamaged.
-func (d *ColumnDecoder) AppendFirst(dst []float64, values []byte, n, first int) ([]float64, error) {
-	return d.values.appendFirst(dst, values, n, first)
+// AppendRows appends some of the n values of a column: those of the rows that AppendTimesIn has
+// returned. The error wraps ErrDamaged.
+func (d *ColumnDecoder) AppendRows(dst []float64, values []byte, n, first, count int) ([]float64, error) {
+	return d.values.appendRows(dst, values, n, first, count)
 }
 
 // HadRare reports whether the last column had rare values. Only these can be NaN.
@@ -48,22 +49,52 @@ func (c *Chunk) AppendTimes(dst []int64) ([]int64, error) {
 	return dst, checkAscending(dst[from:], c.MinTime, c.MaxTime)
 }
 
-// AppendTimesUpTo is AppendTimes, but may leave out timestamps after one. It appends at least one.
-func (c *Chunk) AppendTimesUpTo(dst []int64, maxt int64) ([]int64, error) {
-	const spareRows = 4 // scrapes are nearly regular, so the guess is right or nearly so
-	var p plainColumn
-	if maxt >= c.MaxTime || !p.read(c.Times, c.Rows) || p.scale != 0 || !p.ascends() || p.first != c.MinTime {
-		return c.AppendTimes(dst)
-	}
-	share := max(float64(maxt)-float64(c.MinTime), 0) / (float64(c.MaxTime) - float64(c.MinTime))
-	if share < 1 {
-		n := min(int(share*float64(c.Rows))+spareRows, c.Rows)
-		some := slices.Grow(dst, n)[:len(dst)+n]
-		if p.times(some[len(dst):]); some[len(some)-1] > maxt && some[len(some)-1] <= c.MaxTime {
-			return some, nil
+// AppendTimesIn is AppendTimes, but may leave out timestamps outside of a closed range. It appends at
+// least one, and returns the row of the first.
+func (c *Chunk) AppendTimesIn(dst []int64, mint, maxt int64) (_ []int64, first int, _ error) {
+	if first, end := c.guessRows(mint, maxt); end-first < c.Rows {
+		var p plainColumn
+		if p.read(c.Times, c.Rows) && p.scale == 0 && p.ascends() && p.first == c.MinTime {
+			all := slices.Grow(dst, end-first)[:len(dst)+end-first]
+			times := all[len(dst):]
+			p.skip(first)
+			p.times(times)
+			if c.covers(times, first, mint, maxt) {
+				return all, first, nil
+			}
 		}
 	}
-	return c.AppendTimes(dst)
+	dst, err := c.AppendTimes(dst)
+	return dst, 0, err
+}
+
+// guessRows returns some rows that probably have all samples of a closed range. Scrapes are nearly
+// regular, so the guess is right or nearly so.
+func (c *Chunk) guessRows(mint, maxt int64) (first, end int) {
+	const spareRows = 4
+	rowOf := func(t int64) int {
+		share := (float64(t) - float64(c.MinTime)) / (float64(c.MaxTime) - float64(c.MinTime) + 1)
+		return int(min(max(share, 0), 1) * float64(c.Rows))
+	}
+	if end = c.Rows; maxt < c.MaxTime {
+		end = min(rowOf(maxt)+spareRows, end)
+	}
+	if mint > c.MinTime && mint <= maxt {
+		first = max(rowOf(mint)-spareRows, 0) &^ (skippedRows - 1)
+	}
+	return first, end
+}
+
+// covers reports whether the times of some rows include all of the chunk's in a closed range.
+func (c *Chunk) covers(times []int64, first int, mint, maxt int64) bool {
+	last := times[len(times)-1]
+	if first > 0 && times[0] > mint {
+		return false
+	}
+	if first+len(times) == c.Rows {
+		return last == c.MaxTime
+	}
+	return last > maxt && last <= c.MaxTime
 }
 
 // MayBeConstant reports whether all values of a column may be equal, apart from rare ones such as stale markers.

@@ -116,30 +116,32 @@ type valueDecoder struct {
 
 // append appends the n values of a column.
 func (d *valueDecoder) append(dst []float64, column []byte, n int) ([]float64, error) {
-	return d.appendFirst(dst, column, n, n)
+	return d.appendRows(dst, column, n, 0, n)
 }
 
-// appendFirst appends n of the values of a column, at least one.
-func (d *valueDecoder) appendFirst(dst []float64, column []byte, rows, n int) ([]float64, error) {
+// appendRows appends n of the values of a column, at least one. first is a multiple of skippedRows.
+func (d *valueDecoder) appendRows(dst []float64, column []byte, rows, first, n int) ([]float64, error) {
 	var p plainColumn
 	if !p.read(column, rows) {
 		all, err := d.appendAny(dst, column, rows)
 		if err != nil {
 			return nil, err
 		}
-		return all[:len(dst)+n], nil
+		return append(all[:len(dst)], all[len(dst)+first:][:n]...), nil
 	}
 	d.rare.values = 0
 	dst = slices.Grow(dst, n)[:len(dst)+n]
 	values, power := dst[len(dst)-n:], powersOfTen[p.scale]
-	switch values[0] = float64(p.first) / power; {
+	head := float64(p.skip(first)) / power
+	switch {
 	case p.shape == constant:
-		fill(values, values[0])
+		fill(values, head)
 	case !vectorDecode(values[1:], p.packed, p.width, &p.progression, power):
 		d.numbers = slices.Grow(d.numbers[:0], n)[:n]
 		unpack(d.numbers[1:], p.packed, p.width)
 		p.floats(values, d.numbers, power)
 	}
+	values[0] = head
 	return dst, nil
 }
 

@@ -68,6 +68,28 @@ func (p *plainColumn) ascends() bool {
 	return p.shape == deltas && p.width <= 32 && p.base > 0 && p.base < 1<<32 && p.factor > 0 && p.factor < 1<<16
 }
 
+// skippedRows is the unit in which rows are skipped. So many residuals are whole bytes.
+const skippedRows = 8
+
+// skip drops some rows from the column, and returns the number of the next. Adding up packed deltas
+// takes a fraction of the time of decoding them.
+func (p *plainColumn) skip(rows int) int64 {
+	if rows == 0 || p.shape == constant {
+		return p.first
+	}
+	skipped := p.packed
+	p.packed = p.packed[rows/skippedRows*p.width:]
+	if p.shape == offsets {
+		return p.first + p.factor*(int64(packedAt(skipped, uint(rows-1), uint(p.width)))+p.base)
+	}
+	sum, ok := vectorSum(skipped, rows, p.width)
+	if !ok {
+		sum = sumPacked(skipped, 0, uint(rows), uint(p.width))
+	}
+	p.first += p.factor * (int64(sum) + int64(rows)*p.base)
+	return p.first
+}
+
 // times writes the numbers of a column of deltas.
 func (p *plainColumn) times(out []int64) {
 	switch out[0] = p.first; {
