@@ -13,14 +13,11 @@ import (
 // dueOfGivenUpLocked lists the due tasks of the replicas whose join was given up.
 func (m *Manager) dueOfGivenUpLocked(current *metasvc.Map, now time.Time) (due []task) {
 	for set, id := range current.GivenUpOn(m.cfg.Node) {
-		if m.table.replicas[set.ID] == nil {
-			m.table.replicas[set.ID] = newReplica(set.ID, id)
-		}
-		r := m.table.replicas[set.ID]
+		r := m.replicaLocked(set.ID, id)
 		if r.id != id || r.busy {
 			continue
 		}
-		if what := givenUpWork(m.nextLocked(current, set, r, now)); what != workNone {
+		if what := m.nextLocked(current, set, r, now); what != workNone {
 			if t := m.newTask(what, set, r); t.harmless() || !current.Loaded() {
 				due = append(due, t)
 			}
@@ -29,16 +26,23 @@ func (m *Manager) dueOfGivenUpLocked(current *metasvc.Map, now time.Time) (due [
 	return due
 }
 
-// givenUpWork returns what such a replica does in the place of a member's task. It creates and fetches nothing.
-func givenUpWork(ofMember work) work {
-	switch ofMember {
-	case workOpen:
-		return workOpenGivenUp
-	case workReopen, workMembers:
-		return ofMember
-	default:
+// isGivenUp reports whether a replica's join was given up, and its set has yet to remove it.
+func isGivenUp(set *metasvc.ReplicaSet, r *replica) bool {
+	change, ok := set.Changing()
+	return ok && change.Remove == r.id && !set.HasMember(r.id)
+}
+
+// givenUpWork is nextWork for such a replica. If it leads, it hands over, even if it is damaged.
+func givenUpWork(set *metasvc.ReplicaSet, s *replicaState) work {
+	switch {
+	case s.serves == servesStoppedLog:
+		return workReopen
+	case s.serves == servesLog:
+		return intentWork(set, s)
+	case s.unopenable:
 		return workNone
 	}
+	return workOpenGivenUp
 }
 
 // openGivenUp opens a replica if it has a log. Without one, it has never voted.

@@ -232,12 +232,7 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 		}
 	}
 	for set, id := range current.SetsOn(m.cfg.Node) {
-		r := m.table.replicas[set.ID]
-		if r == nil {
-			r = newReplica(set.ID, id)
-			m.findings.recall(r)
-			m.table.replicas[set.ID] = r
-		}
+		r := m.replicaLocked(set.ID, id)
 		if !isRefounding(set) {
 			if r.id != id || m.table.isLeftLocked(set.ID) {
 				continue // an earlier replica of the set is here; it has to leave first
@@ -262,12 +257,23 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 	return due
 }
 
+// replicaLocked returns the replica of a set that is here. If there is none, it adds one with an ID.
+func (m *Manager) replicaLocked(set setID, id replicaID) *replica {
+	r := m.table.replicas[set]
+	if r == nil {
+		r = newReplica(set, id)
+		m.findings.recall(r)
+		m.table.replicas[set] = r
+	}
+	return r
+}
+
 // nextLocked copies the state of a replica that is not busy, and lets nextWork decide. It runs for
 // thousands of sealed replicas each second, so it looks up only what can matter for the set.
 func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *replica, now time.Time) work {
 	var s replicaState
-	s.id, s.joins = r.id, joins(set, r)
-	s.paused, s.givenUp = !r.retry.due(now), r.retry.permanent
+	s.id, s.joins, s.givenUp = r.id, joins(set, r), isGivenUp(set, r)
+	s.paused, s.unopenable = !r.retry.due(now), r.retry.permanent
 	s.file.leftover, s.file.remote = r.leftover, r.remote
 	s.file.lacksFile, s.file.fetchFailed = r.lacksFile, r.fetchFailed
 	s.file.damaged, s.file.onlyCopy = r.damage.known(), r.damage.onlyCopy

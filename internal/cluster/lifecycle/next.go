@@ -13,16 +13,16 @@ import (
 type replicaState struct {
 	id     quorate.ReplicaID
 	serves serving
-	// joins means that the replica is about to become a member of its set.
-	joins bool
+	// joins means that the replica is about to become a member of its set. givenUp means that it no longer is.
+	joins, givenUp bool
 	// leads means that the replica leads its set; it is set only if the set has an intent.
 	// handoverDue means that it should pass its leadership to another member.
 	leads, handoverDue bool
 	// intent is the newest intent that the replica has seen, and sealIntent the newest seal that it has begun.
 	intent, sealIntent metasvc.IntentID
-	// paused means that the pause after the last task is not over. givenUp means that another
+	// paused means that the pause after the last task is not over. unopenable means that another
 	// attempt to open the log would not help.
-	paused, givenUp bool
+	paused, unopenable bool
 	// diskFull means that the node has no space for a seal.
 	diskFull bool
 
@@ -72,6 +72,8 @@ func nextWork(set *metasvc.ReplicaSet, s *replicaState) work {
 		return refoundingWork(set, s)
 	case s.paused:
 		return workNone
+	case s.givenUp:
+		return givenUpWork(set, s)
 	case set.State == metasvc.ReplicaSetDropping:
 		return droppingWork(set, s)
 	case set.State == metasvc.ReplicaSetSealed:
@@ -172,7 +174,7 @@ func unsealedWork(set *metasvc.ReplicaSet, s *replicaState) work {
 	switch {
 	case s.serves == servesStoppedLog:
 		return workReopen
-	case s.serves != servesLog && s.givenUp:
+	case s.serves != servesLog && s.unopenable:
 		return workNone
 	case s.serves != servesLog && s.joins:
 		return workJoin
