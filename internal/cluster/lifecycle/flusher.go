@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 const (
@@ -105,6 +106,8 @@ type flushTarget struct {
 	series func() int64
 	// defined returns the number of all its series.
 	defined func() int64
+	// samples returns the number of all its samples.
+	samples func() int64
 	// logBytes is the replica's own FlushLimits.LogBytes.
 	logBytes int64
 	// current reports whether the set's range includes the present.
@@ -127,6 +130,7 @@ type flusher struct {
 type unflushed struct {
 	due     time.Time // when it is flushed because of its age
 	defined int64     // its series when it was first seen
+	samples int64     // likewise
 	applied uint64
 	written time.Time // when applied was first seen
 	growth  logGrowth
@@ -149,14 +153,14 @@ func (g *logGrowth) observe(bytes int64, now time.Time, age time.Duration) {
 	g.since, g.bytes = now, bytes
 }
 
-// endsBurst reports whether a set has taken a backlog, and is back at its usual pace. The short records of
+// endsBacklog reports whether a set has taken a backlog, and is back at its usual pace. The short records of
 // a memcache are slower to query and to replay than full chunks, and waiting would make no chunk fuller.
 // Past days are left to their seal.
-func (t flushTarget) endsBurst(g logGrowth) bool {
-	if !g.calm || g.bytes < replayQuickly {
+func (u *unflushed) endsBacklog(t flushTarget) bool {
+	if !u.growth.calm || u.growth.bytes < replayQuickly {
 		return false
 	}
-	return t.current() && t.memcacheBytes() >= 2*seriesBytes*t.series()
+	return t.current() && t.samples()-u.samples >= chunk.MaxFloatRows*max(t.series(), 1)
 }
 
 func newFlusher(limits FlushLimits, targets func() []flushTarget, logger *slog.Logger) *flusher {
@@ -251,7 +255,7 @@ func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) boo
 	u, waiting := f.unflushed[status.Set]
 	if !waiting {
 		half := f.limits.Age / 2
-		u.due, u.defined = now.Add(half+rand.N(half+1)), t.defined()
+		u.due, u.defined, u.samples = now.Add(half+rand.N(half+1)), t.defined(), t.samples()
 	}
 	if u.applied != status.AppliedIndex {
 		u.applied, u.written = status.AppliedIndex, now
@@ -261,7 +265,7 @@ func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) boo
 	if now.Before(f.notBefore[status.Set]) {
 		return false
 	}
-	if t.endsBurst(u.growth) {
+	if u.endsBacklog(t) {
 		return true
 	}
 	limit := f.limits.MemcacheBytes

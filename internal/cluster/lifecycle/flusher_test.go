@@ -21,11 +21,12 @@ const mib = 1 << 20
 // fakeGroup is a replica whose flush takes a while and writes out everything,
 // or fails.
 type fakeGroup struct {
-	set    setID
-	takes  time.Duration
-	fails  error
-	series int64
-	past   bool
+	set     setID
+	takes   time.Duration
+	fails   error
+	series  int64
+	past    bool
+	samples int64
 
 	mu       sync.Mutex
 	memcache int64
@@ -69,6 +70,8 @@ func (g *fakeGroup) bytes() int64 {
 
 func (g *fakeGroup) numSeries() int64 { return g.series }
 
+func (g *fakeGroup) numSamples() int64 { return g.samples }
+
 func (g *fakeGroup) current() bool { return !g.past }
 
 // holding is a replica with unflushed samples of so much memory and log.
@@ -91,7 +94,7 @@ func flusherOf(limits FlushLimits, groups ...*fakeGroup) *flusher {
 	}
 	return newFlusher(limits, func() (targets []flushTarget) {
 		for _, g := range groups {
-			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, limits.LogBytes, g.current})
+			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, g.numSamples, limits.LogBytes, g.current})
 		}
 		return targets
 	}, slog.New(slog.DiscardHandler))
@@ -148,7 +151,7 @@ func TestABacklogIsFlushedWhenItEnds(t *testing.T) {
 	}{
 		"at the usual pace":       {series: 40_000, grows: 100 << 10, want: true},
 		"not while it goes on":    {series: 40_000, grows: 1 * mib},
-		"not with short chunks":   {series: 100_000, grows: 100 << 10},
+		"not between two pushes":  {series: 100_000},
 		"not for a seal to merge": {series: 40_000, past: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -157,7 +160,7 @@ func TestABacklogIsFlushedWhenItEnds(t *testing.T) {
 			f, now := flusherOf(FlushLimits{}, g), time.Now()
 			f.pass(t.Context(), now)
 			require.Zero(t, g.flushes)
-			g.logBytes += tc.grows
+			g.logBytes, g.samples = g.logBytes+tc.grows, 10_000_000
 			f.pass(t.Context(), now.Add(calmAfter))
 			require.Equal(t, tc.want, g.flushes == 1)
 		})
@@ -232,7 +235,7 @@ func TestTheTimesOfReplicasThatAreGoneAreForgotten(t *testing.T) {
 	f.pass(t.Context(), time.Now())
 	left := groups[:1]
 	f.targets = func() []flushTarget {
-		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, mib, left[0].current}}
+		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, left[0].numSamples, mib, left[0].current}}
 	}
 	f.pass(t.Context(), time.Now())
 	if len(f.unflushed) != 1 {
