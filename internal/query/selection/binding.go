@@ -16,6 +16,8 @@ const (
 	// maxBoundRatio is how many times as many series a binding may have as the best pattern has runs. Beyond
 	// that, it is quicker to seek the pattern's series in the lists.
 	maxBoundRatio = 8
+	// extendRatio says when a binding is extended, which copies it: once it lacks a sixteenth of a selection.
+	extendRatio = 16
 	// bindingName is not the name of any label, because it is not UTF-8.
 	bindingName = "\xffbinding"
 )
@@ -64,15 +66,15 @@ func (p *planner) bind(ctx context.Context, terms []term, scope Set) (err error)
 	key := p.bindingKey(terms)
 	old, _ := p.Memo.Get(key).(binding)
 	more := scope.Without(old.decided)
-	if p.candidates = old.matching.Intersect(scope); len(more) == 0 {
-		return nil
-	}
-	for i := range terms {
+	for i := 0; i < len(terms) && len(more) > 0; i++ {
 		if more, err = p.ix.SeriesOf(ctx, terms[i].labels, more); err != nil {
 			return err
 		}
 	}
-	p.candidates = p.candidates.Union(more)
-	p.Memo.Put(key, binding{scope, p.candidates}, runBytes*(cap(scope)+cap(p.candidates)))
+	p.candidates = old.matching.Intersect(scope).Union(more)
+	if len(old.decided) == 0 || len(more)*extendRatio > len(p.candidates) {
+		b := binding{old.decided.Union(scope), old.matching.Union(more)}
+		p.Memo.Put(key, b, runBytes*(cap(b.decided)+cap(b.matching)))
+	}
 	return nil
 }
