@@ -266,8 +266,6 @@ func TestARowOfHistogramsIsReservedWhileItGrows(t *testing.T) {
 	require.Less(t, taken, 2*limit)
 }
 
-// BenchmarkRow sums 12 hours of a counter that ends with a stale marker. Its times are those of the
-// series before, regular ones of its own, or those of cAdvisor, which may lie on both sides of a step.
 func TestWindowsEndAtTheRightSampleWhateverTheJitter(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 3000 {
@@ -290,9 +288,12 @@ func TestWindowsEndAtTheRightSampleWhateverTheJitter(t *testing.T) {
 	}
 }
 
+// BenchmarkRow sums 12 hours of a counter that ends with a stale marker. Its times are those of the
+// series before, regular ones of its own with or without a gap, or those of cAdvisor,
+// which may lie on both sides of a step.
 func BenchmarkRow(b *testing.B) {
 	for name, f := range map[string]Function{"newest": Newest, "rate": Rate, "irate": InstantRate, "max": MaxOverTime} {
-		for times, jitter := range map[string]int64{"shared": 1, "regular": 1, "jittered": 15_000, "straddling": 50_000} {
+		for times, jitter := range map[string]int64{"shared": 1, "regular": 1, "gap": 1, "jittered": 15_000, "straddling": 50_000} {
 			b.Run(fmt.Sprintf("%s/%s", name, times), func(b *testing.B) {
 				p := &Plan{Function: f, End: 719 * 60_000, Step: 60_000, Window: 240_000}
 				rng, all := rand.New(rand.NewPCG(1, 1)), make([]Columns, 64)
@@ -303,6 +304,9 @@ func BenchmarkRow(b *testing.B) {
 					}
 					if c.Values[719] = Missing(); times != "shared" {
 						c.Run = n
+					}
+					if times == "gap" {
+						c.Times, c.Values = slices.Delete(c.Times, 200+n, 320), slices.Delete(c.Values, 200+n, 320)
 					}
 				}
 				e, sum := NewEvaluator(b.Context(), p), partialOf(Sum, p.Steps())

@@ -85,7 +85,7 @@ const farSamples = 32
 
 // countUpTo writes the number of times up to t, t+step and so on.
 func countUpTo(counts []int32, times []int64, t, step int64, vectors bool) {
-	n, stride, nearly := 0, strideOf(times, step), countNearly
+	n, nearly := 0, countNearly
 	if vectors {
 		nearly = vectorCountNearly
 	}
@@ -97,7 +97,7 @@ func countUpTo(counts []int32, times []int64, t, step int64, vectors bool) {
 			n++
 		}
 		counts[0] = int32(n)
-		done := 1
+		done, stride := 1, strideOf(times[max(n-1, 0):], step)
 		if vectors && n > 0 {
 			done += vectorCountEvenly(counts[1:], times, n, (stride+halfStride)>>strideBits, t+step, step)
 		}
@@ -112,11 +112,13 @@ const (
 	halfStride = 1 << (strideBits - 1)
 )
 
-// strideOf returns the average number of times in a step, but at most all.
+// strideOf returns how many of the first times a step has on average, but at most all. Later ones may
+// follow a gap, or have another pace.
 func strideOf(times []int64, step int64) int {
-	span := float64(times[len(times)-1]) - float64(times[0])
-	share := min(float64(step)/max(span, 1), 1)
-	return int(share * float64(len(times)-1) * (1 << strideBits))
+	const measured = 64 // gaps
+	gaps := min(len(times)-1, measured)
+	span := max(float64(times[gaps])-float64(times[0]), 1)
+	return int(min(float64(step)*float64(gaps)/span, float64(len(times))) * (1 << strideBits))
 }
 
 // countNearly continues countUpTo after a count of n, as long as each count is within one of what the stride
