@@ -66,6 +66,9 @@ type columnArrays struct {
 	values []float64
 }
 
+// maxSpareNumbers is 1 MiB: a day of a series with a sample every two seconds.
+const maxSpareNumbers = 128 << 10
+
 var spareArrays = sync.Pool{New: func() any { return new(columnArrays) }}
 
 // borrowArrays gives the columns the memory of an earlier scan, until returnArrays.
@@ -78,7 +81,9 @@ func (r *columnReader) borrowArrays() *columnArrays {
 func (r *columnReader) returnArrays(a *columnArrays) {
 	a.times, a.values = r.columns.Times, r.columns.Values
 	r.columns.Times, r.columns.Values, r.sources = nil, nil, r.sources[:0]
-	spareArrays.Put(a)
+	if cap(a.times)+cap(a.values) <= maxSpareNumbers {
+		spareArrays.Put(a)
+	}
 }
 
 // read returns the columns of a series from its parts, which are in log order. The
