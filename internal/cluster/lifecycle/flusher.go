@@ -17,7 +17,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset"
-	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 const (
@@ -42,6 +41,8 @@ const (
 	// idleAfter is the time without a new entry after which a memcache has no more than its
 	// plain limit. So yesterday's memory is free soon after midnight.
 	idleAfter = 30 * time.Second
+	// chunkSamples is the number of floats in a full chunk.
+	chunkSamples = 240
 	// calmAfter is the time over which the flusher measures how fast a log grows.
 	calmAfter = 10 * time.Second
 )
@@ -160,7 +161,7 @@ func (u *unflushed) endsBacklog(t flushTarget) bool {
 	if !u.growth.calm || u.growth.bytes < replayQuickly {
 		return false
 	}
-	return t.current() && t.samples()-u.samples >= chunk.MaxFloatRows*max(t.series(), 1)
+	return t.current() && t.samples()-u.samples >= chunkSamples*max(t.series(), 1)
 }
 
 func newFlusher(limits FlushLimits, targets func() []flushTarget, logger *slog.Logger) *flusher {
