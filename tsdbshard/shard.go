@@ -36,6 +36,7 @@ type Shard struct {
 	samples       atomic.Int64
 	fileBytes     atomic.Int64
 	footprint     atomic.Pointer[Footprint]
+	ended         endedCount
 	fill          atomic.Pointer[Fill] // of the table
 
 	// persisting is held while a Persist runs. Restore and Close wait on it for a

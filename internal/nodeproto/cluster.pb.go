@@ -863,7 +863,9 @@ type SetFootprint struct {
 	// The memory that the seal needs in addition while it runs.
 	SealBytes uint64 `protobuf:"varint,4,opt,name=seal_bytes,json=sealBytes,proto3" json:"seal_bytes,omitempty"`
 	// Its blocks, and the log after them.
-	DiskBytes     uint64 `protobuf:"varint,5,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	DiskBytes uint64 `protobuf:"varint,5,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	// How many of the series have ended. A node before 0.6.0 sends none.
+	EndedSeries   uint64 `protobuf:"varint,6,opt,name=ended_series,json=endedSeries,proto3" json:"ended_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -929,6 +931,13 @@ func (x *SetFootprint) GetSealBytes() uint64 {
 func (x *SetFootprint) GetDiskBytes() uint64 {
 	if x != nil {
 		return x.DiskBytes
+	}
+	return 0
+}
+
+func (x *SetFootprint) GetEndedSeries() uint64 {
+	if x != nil {
+		return x.EndedSeries
 	}
 	return 0
 }
@@ -1643,7 +1652,7 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"routeBytes\x12*\n" +
 	"\x11route_share_bytes\x18\x03 \x01(\x04R\x0frouteShareBytes\x12&\n" +
 	"\x0fkeep_free_bytes\x18\x04 \x01(\x04R\rkeepFreeBytes\x121\n" +
-	"\x04sets\x18\x05 \x03(\v2\x1d.quorate.node.v1.SetFootprintR\x04sets\"\x97\x01\n" +
+	"\x04sets\x18\x05 \x03(\v2\x1d.quorate.node.v1.SetFootprintR\x04sets\"\xba\x01\n" +
 	"\fSetFootprint\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
 	"\x06series\x18\x02 \x01(\x04R\x06series\x12\x1f\n" +
@@ -1652,7 +1661,8 @@ const file_internal_nodeproto_cluster_proto_rawDesc = "" +
 	"\n" +
 	"seal_bytes\x18\x04 \x01(\x04R\tsealBytes\x12\x1d\n" +
 	"\n" +
-	"disk_bytes\x18\x05 \x01(\x04R\tdiskBytes\"\xbb\x03\n" +
+	"disk_bytes\x18\x05 \x01(\x04R\tdiskBytes\x12!\n" +
+	"\fended_series\x18\x06 \x01(\x04R\vendedSeries\"\xbb\x03\n" +
 	"\vDeclaration\x12S\n" +
 	"\rretentions_ms\x18\x01 \x03(\v2..quorate.node.v1.Declaration.RetentionsMsEntryR\fretentionsMs\x12\x18\n" +
 	"\ainvalid\x18\x02 \x01(\bR\ainvalid\x12C\n" +

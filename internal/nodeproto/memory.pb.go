@@ -148,7 +148,9 @@ type SetMemory struct {
 	Series     uint64                 `protobuf:"varint,2,opt,name=series,proto3" json:"series,omitempty"`
 	IndexBytes uint64                 `protobuf:"varint,3,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
 	// What the seal needs in addition while it runs.
-	SealBytes     uint64 `protobuf:"varint,4,opt,name=seal_bytes,json=sealBytes,proto3" json:"seal_bytes,omitempty"`
+	SealBytes uint64 `protobuf:"varint,4,opt,name=seal_bytes,json=sealBytes,proto3" json:"seal_bytes,omitempty"`
+	// How many of the series have ended. A node before 0.6.0 sends none.
+	EndedSeries   uint64 `protobuf:"varint,5,opt,name=ended_series,json=endedSeries,proto3" json:"ended_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -207,6 +209,13 @@ func (x *SetMemory) GetIndexBytes() uint64 {
 func (x *SetMemory) GetSealBytes() uint64 {
 	if x != nil {
 		return x.SealBytes
+	}
+	return 0
+}
+
+func (x *SetMemory) GetEndedSeries() uint64 {
+	if x != nil {
+		return x.EndedSeries
 	}
 	return 0
 }
@@ -331,14 +340,15 @@ const file_internal_nodeproto_memory_proto_rawDesc = "" +
 	"routeBytes\x12.\n" +
 	"\x04sets\x18\x03 \x03(\v2\x1a.quorate.node.v1.SetMemoryR\x04sets\x12%\n" +
 	"\x0elargest_tenant\x18\x04 \x01(\x04R\rlargestTenant\x12%\n" +
-	"\x0elargest_series\x18\x05 \x01(\x04R\rlargestSeries\"u\n" +
+	"\x0elargest_series\x18\x05 \x01(\x04R\rlargestSeries\"\x98\x01\n" +
 	"\tSetMemory\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
 	"\x06series\x18\x02 \x01(\x04R\x06series\x12\x1f\n" +
 	"\vindex_bytes\x18\x03 \x01(\x04R\n" +
 	"indexBytes\x12\x1d\n" +
 	"\n" +
-	"seal_bytes\x18\x04 \x01(\x04R\tsealBytes\"R\n" +
+	"seal_bytes\x18\x04 \x01(\x04R\tsealBytes\x12!\n" +
+	"\fended_series\x18\x05 \x01(\x04R\vendedSeries\"R\n" +
 	"\x0eUnknownRequest\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +

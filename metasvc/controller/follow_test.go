@@ -28,7 +28,7 @@ func testHeartbeat() Heartbeat {
 		Version: "v1.2.3",
 		Footprint: footprint.Node{
 			SeriesShare: 1, RouteBytes: 2, RouteShare: 3, KeepFree: 4,
-			Sets: map[quorate.ReplicaSetID]footprint.Set{1: {Series: 5, IndexBytes: 6, SealBytes: 7, DiskBytes: 8}},
+			Sets: map[quorate.ReplicaSetID]footprint.Set{1: {Series: 5, Ended: 3, IndexBytes: 6, SealBytes: 7, DiskBytes: 8}},
 		},
 		Declaration: &Declaration{
 			Retentions: map[string]time.Duration{"default": time.Hour}, Invalid: true,

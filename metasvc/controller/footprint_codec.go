@@ -12,7 +12,8 @@ func footprintMessage(n footprint.Node) *nodeproto.Footprint {
 	}
 	for id, s := range n.Sets {
 		m.Sets = append(m.Sets, &nodeproto.SetFootprint{
-			Set: uint64(id), Series: uint64(s.Series), IndexBytes: uint64(s.IndexBytes), SealBytes: uint64(s.SealBytes), DiskBytes: uint64(s.DiskBytes),
+			Set: uint64(id), Series: uint64(s.Series), EndedSeries: uint64(s.Ended),
+			IndexBytes: uint64(s.IndexBytes), SealBytes: uint64(s.SealBytes), DiskBytes: uint64(s.DiskBytes),
 		})
 	}
 	return m
@@ -30,7 +31,8 @@ func readFootprint(m *nodeproto.Footprint) footprint.Node {
 	}
 	for _, s := range m.GetSets() {
 		n.Sets[quorate.ReplicaSetID(s.GetSet())] = footprint.Set{
-			Series: size(s.GetSeries()), IndexBytes: size(s.GetIndexBytes()), SealBytes: size(s.GetSealBytes()), DiskBytes: size(s.GetDiskBytes()),
+			Series: size(s.GetSeries()), Ended: size(s.GetEndedSeries()),
+			IndexBytes: size(s.GetIndexBytes()), SealBytes: size(s.GetSealBytes()), DiskBytes: size(s.GetDiskBytes()),
 		}
 	}
 	return n

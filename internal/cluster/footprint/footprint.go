@@ -24,7 +24,9 @@ type Node struct {
 
 // Set is the size of one open replica.
 type Set struct {
-	Series     int64
+	Series int64
+	// Ended is how many of them have had no sample for QuietFor.
+	Ended      int64
 	IndexBytes int64
 	// SealBytes is the memory that the seal needs in addition while it runs.
 	SealBytes int64
@@ -32,20 +34,36 @@ type Set struct {
 	DiskBytes int64
 }
 
-// Max returns the larger value of each field.
+// QuietFor returns for how long a series must have had no sample to have ended. A bucket stays open for its
+// late window beside the next one, which meanwhile gets about as many new series as have ended in that time.
+func QuietFor(lateWindow time.Duration) time.Duration { return max(lateWindow, time.Hour) }
+
+// live returns the number of series that have not ended.
+func (s Set) live() int64 { return max(s.Series-s.Ended, 0) }
+
+// liveBytes returns their part of the index.
+func (s Set) liveBytes() int64 {
+	if s.Ended == 0 {
+		return s.IndexBytes
+	}
+	return int64(float64(s.IndexBytes) * float64(s.live()) / float64(s.live()+s.Ended))
+}
+
+// Max returns the larger value of each field, except that it has as many live series as the set with more.
 func (s Set) Max(o Set) Set {
-	return Set{max(s.Series, o.Series), max(s.IndexBytes, o.IndexBytes), max(s.SealBytes, o.SealBytes), max(s.DiskBytes, o.DiskBytes)}
+	series := max(s.Series, o.Series)
+	return Set{series, series - max(s.live(), o.live()), max(s.IndexBytes, o.IndexBytes), max(s.SealBytes, o.SealBytes), max(s.DiskBytes, o.DiskBytes)}
 }
 
 // Plus returns the sum of each field.
 func (s Set) Plus(o Set) Set {
-	return Set{s.Series + o.Series, s.IndexBytes + o.IndexBytes, s.SealBytes + o.SealBytes, s.DiskBytes + o.DiskBytes}
+	return Set{s.Series + o.Series, s.Ended + o.Ended, s.IndexBytes + o.IndexBytes, s.SealBytes + o.SealBytes, s.DiskBytes + o.DiskBytes}
 }
 
 // Times returns each field multiplied by a factor.
 func (s Set) Times(factor float64) Set {
 	scale := func(n int64) int64 { return int64(float64(n) * factor) }
-	return Set{scale(s.Series), scale(s.IndexBytes), scale(s.SealBytes), scale(s.DiskBytes)}
+	return Set{scale(s.Series), scale(s.Ended), scale(s.IndexBytes), scale(s.SealBytes), scale(s.DiskBytes)}
 }
 
 // Age tells how the time of a set relates to the present.
@@ -57,7 +75,7 @@ const (
 	// Adjacent sets are of the next bucket, or of the one that waits for its seal. The
 	// current bucket never has both open with series.
 	Adjacent
-	// Current sets are of the present time. All their series may go on in the next bucket.
+	// Current sets are of the present time. Their live series may go on in the next bucket.
 	Current
 )
 
@@ -81,8 +99,8 @@ type Sum struct {
 	Index [Current + 1]int64
 	// Seal is the largest seal of each age, since seals of that size take turns.
 	Seal [Current + 1]int64
-	// series counts those of the current sets.
-	series int64
+	// The live series of the current sets, and their part of the index.
+	live, liveBytes int64
 }
 
 // Add adds a set.
@@ -90,7 +108,7 @@ func (s *Sum) Add(set Set, age Age) {
 	s.Index[age] += set.IndexBytes
 	s.Seal[age] = max(s.Seal[age], set.SealBytes)
 	if age == Current {
-		s.series += set.Series
+		s.live, s.liveBytes = s.live+set.live(), s.liveBytes+set.liveBytes()
 	}
 }
 
@@ -100,9 +118,9 @@ func (s *Sum) Held(routeBytes int64) int64 {
 }
 
 // Peak returns the memory that the series need at their peak: the current and the next bucket
-// are open, both have all current series, a set is being sealed, and writes of all series
+// are open, the next has all live series, a set is being sealed, and writes of all live series
 // arrive at this node.
 func (s *Sum) Peak(routeBytes, routeShare int64) int64 {
-	routes := max(routeBytes, min(s.series*routeBytesPerSeries, routeShare))
-	return s.Index[Old] + s.Index[Current] + max(s.Index[Current], s.Index[Adjacent]) + routes + slices.Max(s.Seal[:])
+	routes := max(routeBytes, min(s.live*routeBytesPerSeries, routeShare))
+	return s.Index[Old] + s.Index[Current] + max(s.liveBytes, s.Index[Adjacent]) + routes + slices.Max(s.Seal[:])
 }

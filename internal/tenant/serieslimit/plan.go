@@ -21,7 +21,9 @@ type Usage struct {
 
 // Footprint is the memory of the series of one open replica.
 type Footprint struct {
-	Series     int64
+	Series int64
+	// Ended is as in footprint.Set.
+	Ended      int64
 	IndexBytes int64
 	// SealBytes is what the seal needs in addition while it runs.
 	SealBytes int64
@@ -50,7 +52,7 @@ type oldSet struct {
 
 // add adds a set. writing is the memory of its series that are admitted and not applied yet.
 func (p *plan) add(id quorate.ReplicaSetID, f Footprint, age footprint.Age, writing int64) {
-	p.sum.Add(footprint.Set{Series: f.Series, IndexBytes: f.IndexBytes + writing, SealBytes: f.SealBytes}, age)
+	p.sum.Add(footprint.Set{Series: f.Series, Ended: f.Ended, IndexBytes: f.IndexBytes + writing, SealBytes: f.SealBytes}, age)
 	if age == footprint.Old && (f.Series > 0 || writing > 0) {
 		p.old = append(p.old, oldSet{id, f.IndexBytes + writing})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/footprint"
+	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
@@ -59,8 +60,14 @@ func (s *Memory) Run(ctx context.Context) { s.gate.Run(ctx) }
 // Need returns the memory that the series of this node need at their peak.
 func (s *Memory) Need() int64 { return s.gate.Need() }
 
-// WithLimits completes the footprint of this node's replicas with its memory.
+// WithLimits completes the footprint of this node's replicas with its memory, and with their ended series.
 func (s *Memory) WithLimits(n footprint.Node) footprint.Node {
+	for _, r := range s.config.Replicas.Open() {
+		if set, ok := n.Sets[r.Set()]; ok {
+			set.Ended = s.endedIn(r)
+			n.Sets[r.Set()] = set
+		}
+	}
 	if s.config.MemoryBytes > 0 {
 		shares := memory.SharesOf(s.config.MemoryBytes)
 		n.SeriesShare, n.RouteShare, n.RouteBytes = shares.Series, shares.Routes, s.routeBytes()
@@ -72,16 +79,42 @@ func (s *Memory) WithLimits(n footprint.Node) footprint.Node {
 func (s *Memory) Usage() serieslimit.Usage {
 	u := serieslimit.Usage{Limit: s.config.MemoryBytes, RouteBytes: s.routeBytes(), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
 	for _, r := range s.config.Replicas.Open() {
-		u.Sets[r.Set()] = serieslimit.Footprint(r.Shard().Footprint())
+		f := r.Shard().Footprint()
+		u.Sets[r.Set()] = serieslimit.Footprint{Series: f.Series, Ended: s.endedIn(r), IndexBytes: f.IndexBytes, SealBytes: f.SealBytes}
 	}
 	return u
+}
+
+// endedIn counts the ended series of a replica. Sets of late or imported samples have no reserve, so it skips them.
+func (s *Memory) endedIn(r *replicas.Replica) int64 {
+	lateWindow, age := s.ageOf(s.config.Meta.Client.Map(), r.Set())
+	if age == footprint.Old {
+		return 0
+	}
+	return r.Shard().EndedSeries(s.config.Now(), footprint.QuietFor(lateWindow))
+}
+
+// ageOf returns the age of a set, and unless it is old the late window of its policy.
+func (s *Memory) ageOf(m *metasvc.Map, id quorate.ReplicaSetID) (lateWindow time.Duration, _ footprint.Age) {
+	set := m.Set(id)
+	if set == nil || set.Base != 0 {
+		return 0, footprint.Old
+	}
+	if bucket := m.BucketOf(set); bucket != nil {
+		if policy := m.Policy(bucket.Policy); policy != nil {
+			return policy.LateWindow, footprint.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
+		}
+	}
+	return 0, footprint.Old
 }
 
 func (s *Memory) answer(context.Context, quorate.NodeID, *nodeproto.MemoryRequest) (*nodeproto.MemoryResponse, error) {
 	u, largest := s.Usage(), s.largestOn(s.config.Self)
 	m := &nodeproto.MemoryResponse{LimitBytes: uint64(u.Limit), RouteBytes: uint64(u.RouteBytes), LargestTenant: uint64(largest.id), LargestSeries: uint64(largest.series)}
 	for id, f := range u.Sets {
-		m.Sets = append(m.Sets, &nodeproto.SetMemory{Set: uint64(id), Series: uint64(f.Series), IndexBytes: uint64(f.IndexBytes), SealBytes: uint64(f.SealBytes)})
+		m.Sets = append(m.Sets, &nodeproto.SetMemory{
+			Set: uint64(id), Series: uint64(f.Series), EndedSeries: uint64(f.Ended), IndexBytes: uint64(f.IndexBytes), SealBytes: uint64(f.SealBytes),
+		})
 	}
 	return m, nil
 }
@@ -95,7 +128,7 @@ func (s *Memory) Ask(ctx context.Context, node quorate.NodeID) (serieslimit.Usag
 	u := serieslimit.Usage{Limit: int64(m.GetLimitBytes()), RouteBytes: int64(m.GetRouteBytes()), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
 	for _, set := range m.GetSets() {
 		u.Sets[quorate.ReplicaSetID(set.GetSet())] = serieslimit.Footprint{
-			Series: int64(set.GetSeries()), IndexBytes: int64(set.GetIndexBytes()), SealBytes: int64(set.GetSealBytes()),
+			Series: int64(set.GetSeries()), Ended: int64(set.GetEndedSeries()), IndexBytes: int64(set.GetIndexBytes()), SealBytes: int64(set.GetSealBytes()),
 		}
 	}
 	s.mu.Lock()
@@ -111,12 +144,7 @@ func (s *Memory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age) 
 	if set == nil {
 		return nil, footprint.Old
 	}
-	age := footprint.Old
-	if bucket := m.BucketOf(set); bucket != nil && set.Base == 0 {
-		if policy := m.Policy(bucket.Policy); policy != nil {
-			age = footprint.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
-		}
-	}
+	_, age := s.ageOf(m, id)
 	if !hasIndex(set) {
 		return nil, age
 	}
@@ -197,7 +225,7 @@ var (
 	seriesHeldBytes = prometheus.NewDesc("quorate_series_memory_bytes",
 		"Memory that the series hold now: the index of the open replicas, and the route caches.", nil, nil)
 	seriesNeedBytes = prometheus.NewDesc("quorate_series_memory_needed_bytes",
-		"Memory that the series need at their peak, when the next bucket has them too and a set is being sealed.", nil, nil)
+		"Memory that the series need at their peak, when the next bucket has the live ones too and a set is being sealed.", nil, nil)
 	seriesShareBytes = prometheus.NewDesc("quorate_series_memory_limit_bytes",
 		"The value of quorate_series_memory_needed_bytes from which on new series are rejected. It is +Inf if the process has no memory limit.", nil, nil)
 )
