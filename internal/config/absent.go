@@ -5,9 +5,10 @@ import "strings"
 // spelled records which settings were given with exactly their default value. Any other
 // value shows by itself that it was given.
 type spelled struct {
-	buckets   uint // a bit for each of bucketSettings
-	memcaches bool
-	pageCache bool
+	buckets     uint // a bit for each of bucketSettings
+	memcaches   bool
+	pageCache   bool
+	queryMemory bool
 }
 
 // noteSpelled must be called after all settings are read.
@@ -23,6 +24,8 @@ func (l *loader) noteSpelled() {
 	c.spelled.memcaches = (memcache || allMemcaches) && c.MemcachesMayGrow()
 	_, pageCache := l.origins["storage.page_cache_bytes"]
 	c.spelled.pageCache = pageCache && c.Storage.PageCacheBytes == Default().Storage.PageCacheBytes
+	_, queryMemory := l.origins["query.max_memory_bytes"]
+	c.spelled.queryMemory = queryMemory && c.Query.MaxMemoryBytes == Default().Query.MaxMemoryBytes
 }
 
 // name returns the path without its section.

@@ -14,7 +14,6 @@ func (c Config) ShareMemory(limit int64) Config {
 	defaults := Default()
 	p := memory.NewPlan(limit, memory.Settings{
 		Budgets: c.budgets(), Defaults: defaults.budgets(), OneWrite: int64(c.Write.MaxDecodedBytes), OneMemcache: int64(c.Flush.MaxMemcacheBytes),
-		PageCacheChosen: c.spelled.pageCache,
 	})
 	c.setBudgets(p.Budgets)
 	c.lowered = p.Lowered
@@ -38,7 +37,12 @@ func (c Config) reshareMemory(limit int64, running *Config) Config {
 
 // MemoryPlan returns the plan for a limit (bytes) with the budgets as they are, usually after ShareMemory.
 func (c *Config) MemoryPlan(limit int64) *memory.Plan {
-	return &memory.Plan{Shares: memory.SharesOf(limit), Budgets: c.budgets(), Lowered: c.lowered}
+	usual := Default()
+	return &memory.Plan{
+		Shares: memory.SharesOf(limit), Budgets: c.budgets(), Lowered: c.lowered,
+		PageCacheGrows: !c.spelled.pageCache && c.Storage.PageCacheBytes == usual.Storage.PageCacheBytes,
+		QueriesGrow:    !c.spelled.queryMemory && c.Query.MaxMemoryBytes == usual.Query.MaxMemoryBytes,
+	}
 }
 
 func (c *Config) budgets() memory.Budgets {

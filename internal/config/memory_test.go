@@ -34,18 +34,21 @@ func TestBudgetsFitIntoTheMemory(t *testing.T) {
 	}
 }
 
-func TestThePageCacheGrowsUnlessItIsSet(t *testing.T) {
-	for text, want := range map[string]Bytes{
-		"{}":                                 128 * MiB,
-		"storage: {page_cache_bytes: 64MiB}": 64 * MiB,
-		"storage: {page_cache_bytes: 65MiB}": 65 * MiB,
+func TestBudgetsGrowUnlessTheyAreSet(t *testing.T) {
+	for text, want := range map[string]struct{ pageCache, queries bool }{
+		"{}":                                 {true, true},
+		"storage: {page_cache_bytes: 64MiB}": {false, true},
+		"storage: {page_cache_bytes: 65MiB}": {false, true},
+		"query: {max_memory_bytes: 512MiB}":  {true, false},
+		"query: {max_memory_bytes: 1GiB}":    {true, false},
 	} {
 		path := filepath.Join(t.TempDir(), "quorate.yml")
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		c, err := Load(path)
 		require.NoError(t, err)
 		shared := c.ShareMemory(int64(8 * GiB))
-		require.Equal(t, want, shared.Storage.PageCacheBytes, text)
-		require.Equal(t, c, shared.asWritten(), text)
+		plan := shared.MemoryPlan(int64(8 * GiB))
+		require.Equal(t, want.pageCache, plan.PageCacheGrows, text)
+		require.Equal(t, want.queries, plan.QueriesGrow, text)
 	}
 }

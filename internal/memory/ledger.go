@@ -15,6 +15,7 @@ const (
 	Memcaches              // unflushed samples
 	Series                 // indexes and route caches, also indexes that only queries still hold
 	SeriesPeak             // what the series will need at the end of the bucket
+	PageCache              // pages of blocks, and what queries derive from them
 	users
 )
 
@@ -45,7 +46,11 @@ func (l *Ledger) SpareForWrites(p *Plan) int64 {
 
 // SpareForQueries returns what queries may use beyond their budget. It is negative while writes have
 // borrowed. Queries get only half of what writes leave unused, so that writes find memory at once.
+// On a large node they grow, but never into BesideQueries.
 func (l *Ledger) SpareForQueries(p *Plan) int64 {
+	if p.QueriesGrow {
+		return p.Growth
+	}
 	if p.Lowered.Queries == 0 {
 		return 0
 	}
@@ -59,7 +64,20 @@ func (l *Ledger) SpareForMemcaches(p *Plan) int64 {
 	if p.Limit == 0 {
 		return math.MaxInt64
 	}
-	return max(p.Series+p.unassigned()-l.held(SeriesPeak), 0) / 2
+	return l.free(p) / 2
+}
+
+// free returns what the series leave of their share and of the unassigned memory.
+func (l *Ledger) free(p *Plan) int64 { return max(p.Series+p.unassigned()-l.held(SeriesPeak), 0) }
+
+// SpareForPageCache returns what the page cache may use beyond its budget: a quarter of what series and
+// memcaches leave. It is the first to give memory back.
+func (l *Ledger) SpareForPageCache(p *Plan) int64 {
+	if !p.PageCacheGrows || p.Growth == 0 {
+		return 0
+	}
+	borrowed := 2 * max(l.held(Memcaches)-p.Memcaches, 0)
+	return min(max(l.free(p)-borrowed, 0)/4, p.Growth)
 }
 
 // FlushesLag reports whether the memcaches are a half over the size at which they are flushed at the latest.
@@ -76,5 +94,6 @@ func (l *Ledger) FlushesLag(p *Plan) bool {
 // half of it counts. The series count one and a half times: sorts, seals, lists and the rows that views
 // keep all grow with them, and reserve nothing.
 func (l *Ledger) BesideQueries(p *Plan) int64 {
-	return p.PageCache + p.ResultCache + p.Writes/2 + max(l.held(Memcaches), p.Memcaches) + l.held(Series)*3/2
+	caches := max(l.held(PageCache), p.PageCache) + p.ResultCache
+	return caches + p.Writes/2 + max(l.held(Memcaches), p.Memcaches) + l.held(Series)*3/2
 }

@@ -40,9 +40,13 @@ var rows = []struct {
 	{"of those, route caches", func(p *memory.Plan) int64 { return p.Routes }},
 	{"`write.max_in_flight_bytes`", func(p *memory.Plan) int64 { return p.Writes }},
 	{"`query.max_memory_bytes`", func(p *memory.Plan) int64 { return p.Queries }},
+	{"the same if that much is free", func(p *memory.Plan) int64 { return p.Queries + p.Growth }},
 	{"`query.max_remote_bytes`", func(p *memory.Plan) int64 { return p.RemoteReads }},
 	{"`query.result_cache_bytes`", func(p *memory.Plan) int64 { return p.ResultCache }},
 	{"`storage.page_cache_bytes`", func(p *memory.Plan) int64 { return p.PageCache }},
+	{"the same when the series take half of their share", func(p *memory.Plan) int64 {
+		return p.PageCache + ledgerOf(map[memory.User]int64{memory.SeriesPeak: p.Series / 2}).SpareForPageCache(p)
+	}},
 	{"`flush.max_total_memcache_bytes`", func(p *memory.Plan) int64 { return p.Memcaches }},
 	{"unflushed samples when the series take their whole share", func(p *memory.Plan) int64 { return p.Memcaches + full(p).SpareForMemcaches(p) }},
 	{"caches of relabelling, HA deduplication and metadata", func(p *memory.Plan) int64 { return p.WriteCaches }},
@@ -78,12 +82,12 @@ func TestThePlanFitsEveryLimit(t *testing.T) {
 
 func TestWithoutALimitNothingIsLowered(t *testing.T) {
 	p := defaultPlan(0)
-	require.Equal(t, &memory.Plan{Budgets: defaultPlan(4 * gib).Budgets}, p)
+	require.Equal(t, &memory.Plan{Budgets: defaultPlan(4 * gib).Budgets, PageCacheGrows: true, QueriesGrow: true}, p)
 	require.EqualValues(t, math.MaxInt64, full(p).SpareForMemcaches(p))
 }
 
 func TestWritesAndQueriesLendEachOtherMemory(t *testing.T) {
-	p, ample := defaultPlan(gib), defaultPlan(16*gib)
+	p, ample := defaultPlan(gib), defaultPlan(4*gib)
 	for _, tc := range []struct{ byWrites, byQueries, forWrites, forQueries int64 }{
 		{0, 0, p.Queries, p.Writes / 2},
 		{p.Writes, p.Queries, 0, 0},
@@ -103,6 +107,18 @@ func TestQueriesYieldToSeriesAndMemcaches(t *testing.T) {
 	p := defaultPlan(4 * gib)
 	l := ledgerOf(map[memory.User]int64{memory.Series: 100, memory.Memcaches: p.Memcaches + 7})
 	require.EqualValues(t, 157, l.BesideQueries(p)-ledgerOf(nil).BesideQueries(p))
+}
+
+func TestALargeNodeLendsWhatIsFreeToThePageCache(t *testing.T) {
+	p := defaultPlan(64 * gib)
+	require.Equal(t, p.Growth, ledgerOf(nil).SpareForQueries(p))
+	require.Equal(t, p.Growth, ledgerOf(nil).SpareForPageCache(p))
+	require.Less(t, full(p).SpareForPageCache(p), p.Growth)
+	flushing := ledgerOf(map[memory.User]int64{memory.SeriesPeak: p.Series, memory.Memcaches: p.Memcaches + full(p).SpareForMemcaches(p)})
+	require.Zero(t, flushing.SpareForPageCache(p))
+
+	cached := ledgerOf(map[memory.User]int64{memory.PageCache: p.PageCache + 7})
+	require.EqualValues(t, 7, cached.BesideQueries(p)-ledgerOf(nil).BesideQueries(p))
 }
 
 func TestTheManualHasThePlan(t *testing.T) {

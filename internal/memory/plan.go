@@ -9,8 +9,8 @@ const (
 	// budgetsPart is the part of the limit that all Budgets must fit into.
 	budgetsPart = 0.75
 
-	// The page cache gets a 64th of a large limit, up to what the memcaches can spare.
-	pageCacheShare, maxGrownPageCache = 64, 256 * mib
+	// The page cache and the queries may each grow by a 16th of the memory above largeLimit.
+	largeLimit, growthPart = 4 * gib, 16
 
 	// maxRowBuffers is the default budget of queries, which covers the rows that are in use.
 	maxRowBuffers = 512 * mib
@@ -24,8 +24,10 @@ type Plan struct {
 	Shares
 	Budgets
 	// Lowered is by how much each budget is below its setting, so that all fit. Writes and queries may
-	// borrow that much from each other. It is negative for a page cache that has grown with the limit.
+	// borrow that much from each other.
 	Lowered Budgets
+	// PageCacheGrows and QueriesGrow say that nobody has chosen these budgets, so they may borrow Growth.
+	PageCacheGrows, QueriesGrow bool
 }
 
 // Shares depend only on the limit, so a node can compute those of another. Without a limit, all are 0.
@@ -49,6 +51,8 @@ type Shares struct {
 	List int64
 	// RowBuffers bounds the memory that queries lend to their rows, and use again.
 	RowBuffers int64
+	// Growth is how much the page cache, and the queries, may borrow of the memory that is free.
+	Growth int64
 	// MinQuery is what a single query may take, however little the other users leave.
 	MinQuery int64
 	// LargeSorts is how many selections of many series are sorted at a time.
@@ -68,6 +72,7 @@ func SharesOf(limit int64) Shares {
 		MetricUse:     min(limit/64, MaxMetricUse),
 		List:          limit / 32,
 		RowBuffers:    min(limit/32, maxRowBuffers),
+		Growth:        max(limit-largeLimit, 0) / growthPart,
 		MinQuery:      limit / 16,
 		LargeSorts:    int((uint64(limit) + gib - 1) / gib),
 	}
@@ -101,13 +106,10 @@ type Settings struct {
 	Budgets, Defaults Budgets
 	// OneWrite and OneMemcache are the maximum of a single request, and of a single set.
 	OneWrite, OneMemcache int64
-	// PageCacheChosen means that somebody has set it, if only to its default.
-	PageCacheChosen bool
 }
 
 // NewPlan returns the plan for a limit; 0 means no limit. If the budgets do not fit, it lowers those
 // that have their default, all by the same factor, but none below what one request or set needs.
-// On a large node, it raises the default of the page cache.
 func NewPlan(limit int64, s Settings) Plan {
 	p := Plan{Shares: SharesOf(limit), Budgets: s.Budgets}
 	floor := Budgets{Writes: s.OneWrite, Queries: 16 * mib, RemoteReads: 16 * mib, ResultCache: mib, Memcaches: s.OneMemcache, PageCache: mib}
@@ -121,9 +123,6 @@ func NewPlan(limit int64, s Settings) Plan {
 		}
 	}
 	if limit == 0 || free >= wanted {
-		if p.PageCache == s.Defaults.PageCache && !s.PageCacheChosen {
-			p.growPageCache(min(limit/pageCacheShare, maxGrownPageCache, p.PageCache+int64(max(free-wanted, 0))))
-		}
 		return p
 	}
 	for i, b := range budgets {
@@ -136,14 +135,8 @@ func NewPlan(limit int64, s Settings) Plan {
 	return p
 }
 
-func (p *Plan) growPageCache(bytes int64) {
-	if bytes = bytes / mib * mib; bytes > p.PageCache {
-		p.PageCache, p.Lowered.PageCache = bytes, p.PageCache-bytes
-	}
-}
-
 // unassigned returns what the series, the caches, the budgets and the garbage of a full heap leave of the limit. The
-// budgets hardly grow with the limit, so with their defaults it is positive from about 9 GiB on.
+// budgets do not grow with the limit, so with their defaults it is positive from about 9 GiB on.
 func (p *Plan) unassigned() int64 {
 	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches - p.MetricUse
 	for _, b := range p.Budgets.fields() {

@@ -312,6 +312,7 @@ func (n *Node) newLifecycle(keeper *serieslimit.Keeper, pool *workers.Pool) (*li
 		SealBytes:      plan.SmallSeals,
 		LargeSorts:     plan.LargeSorts,
 		PageCacheBytes: int64(s.Storage.PageCacheBytes),
+		SparePageCache: func() int64 { return n.memory.SpareForPageCache(plan) },
 		Trash:          trash.Limits{Keep: s.Storage.TrashKeep, MinFreeBytes: int64(s.Storage.MinFreeBytes)},
 		Space: space.Limits{
 			Low: int64(s.Storage.LowSpaceBytes), Full: int64(s.Storage.FullSpaceBytes), Reserve: int64(s.Storage.ReserveSpaceBytes),

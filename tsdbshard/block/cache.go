@@ -4,13 +4,14 @@ import (
 	"container/list"
 	"hash/maphash"
 	"sync"
+	"sync/atomic"
 )
 
 // Cache caches verified and parsed pages up to a number of bytes and evicts the least
 // recently used. Any number of blocks and goroutines may share it. A nil Cache caches
 // nothing.
 type Cache struct {
-	max  int64
+	max  atomic.Int64
 	seed maphash.Seed // for the keys of memos
 
 	mu      sync.Mutex
@@ -74,9 +75,23 @@ const cacheEntryBytes = 256
 
 // NewCache creates a cache of at most maxBytes.
 func NewCache(maxBytes int64) *Cache {
-	return &Cache{
-		max: maxBytes, seed: maphash.MakeSeed(), order: list.New(),
+	c := &Cache{
+		seed: maphash.MakeSeed(), order: list.New(),
 		pages: make(map[pageKey]cached), blocks: make(map[uint64]map[pageKey]struct{}),
+	}
+	c.max.Store(maxBytes)
+	return c
+}
+
+// Resize changes the maximum, and evicts what no longer fits. Readers wait for one entry at a time.
+func (c *Cache) Resize(maxBytes int64) {
+	c.max.Store(maxBytes)
+	for fits := false; !fits; {
+		c.mu.Lock()
+		if fits = c.bytes <= c.max.Load(); !fits {
+			c.evictLocked()
+		}
+		c.mu.Unlock()
 	}
 }
 
@@ -149,7 +164,7 @@ func (c *Cache) admits() bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.bytes+4*samplesTarget <= c.max {
+	if c.bytes+4*samplesTarget <= c.max.Load() {
 		return true
 	}
 	c.crowded++
@@ -157,7 +172,7 @@ func (c *Cache) admits() bool {
 }
 
 // fits reports whether the whole cache has at least so many bytes.
-func (c *Cache) fits(bytes int) bool { return c != nil && int64(bytes) <= c.max }
+func (c *Cache) fits(bytes int) bool { return c != nil && int64(bytes) <= c.max.Load() }
 
 // put adds or replaces an entry.
 func (c *Cache) put(key pageKey, p cacheable) {
@@ -166,6 +181,7 @@ func (c *Cache) put(key pageKey, p cacheable) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	room := max(c.max.Load(), c.bytes) // Resize evicts any more
 	if _, ok := c.pages[key]; ok {
 		c.removeLocked(key)
 	}
@@ -178,16 +194,22 @@ func (c *Cache) put(key pageKey, p cacheable) {
 	}
 	of[key] = struct{}{}
 	c.bytes += int64(p.size() + cacheEntryBytes)
-	for c.bytes > c.max {
-		oldest := c.order.Back().Value.(pageKey)
-		if e := c.pages[oldest]; e.chances > 0 {
-			e.chances--
-			c.pages[oldest] = e
-			c.order.MoveToFront(e.place)
-		} else {
-			c.removeLocked(oldest)
-		}
+	for c.bytes > room {
+		c.evictLocked()
 	}
+}
+
+// evictLocked evicts the least recently used entry, or uses up one of its chances.
+func (c *Cache) evictLocked() {
+	oldest := c.order.Back().Value.(pageKey)
+	e := c.pages[oldest]
+	if e.chances == 0 {
+		c.removeLocked(oldest)
+		return
+	}
+	e.chances--
+	c.pages[oldest] = e
+	c.order.MoveToFront(e.place)
 }
 
 // drop removes the pages of a block.

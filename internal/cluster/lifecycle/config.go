@@ -75,6 +75,8 @@ type Config struct {
 	// PageCacheBytes is the memory for pages of blocks, shared by all replicas.
 	// Default: 64 MiB.
 	PageCacheBytes int64
+	// SparePageCache, unless nil, returns how much more the cache may take at present.
+	SparePageCache func() int64
 	// Openers bounds how many replicas are opened, closed or moved in parallel.
 	// Default: four for each CPU and at least 8, because they mostly wait for the disk.
 	Openers int

@@ -147,6 +147,7 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.table.restNowAndThen(ctx, m.logger) })
 	parts.Go(func() { m.guard.run(ctx) })
 	parts.Go(func() { m.relief.run(ctx) })
+	parts.Go(func() { m.resizePageCache(ctx) })
 	parts.Go(func() { m.scrub(ctx) })
 	parts.Go(func() { m.searchExpired(ctx) })
 	parts.Go(func() { m.comparer.run(ctx) })

@@ -1,0 +1,21 @@
+package lifecycle
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+)
+
+// resizeEvery is how often the page cache follows the free memory.
+const resizeEvery = time.Second
+
+// resizePageCache lends the page cache the spare memory, until the context ends.
+func (m *Manager) resizePageCache(ctx context.Context) {
+	for m.cfg.SparePageCache != nil && waiting.For(ctx, resizeEvery) == nil {
+		m.shards.Cache.Resize(m.cfg.PageCacheBytes + m.cfg.SparePageCache())
+	}
+}
+
+// PageCacheBytes returns the memory that the page cache holds.
+func (m *Manager) PageCacheBytes() int64 { return m.shards.Cache.Bytes() }
