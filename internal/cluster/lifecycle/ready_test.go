@@ -1,13 +1,17 @@
 package lifecycle
 
 import (
+	"maps"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // In a handover, all members lose their leader at the same moment. A load balancer would find no ready node.
@@ -24,5 +28,37 @@ func TestANodeStaysReadyForTheTimeOfAnElection(t *testing.T) {
 
 		require.NoError(t, waiting.For(t.Context(), time.Second))
 		require.ErrorIs(t, survivor.manager.Ready(bucketStart), errNoLeader)
+	})
+}
+
+func TestAStartIsNotReadyBeforeYesterdaysOpenSets(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t)
+		r.awaitOpen(t)
+		midnight := r.bucket().Range.End
+		r.do(t, metasvc.PlanBucket{
+			Policy: 1, Range: quorate.TimeRange{Start: midnight, End: midnight + time.Hour.Milliseconds()},
+			HashVersion: wire.ShardHashVersion, Placement: [][]quorate.NodeID{{r.node}},
+		})
+		r.await(t, "today to be ready", func() bool { return r.manager.Ready(midnight) == nil })
+		r.manager.table.mu.Lock()
+		defer r.manager.table.mu.Unlock()
+		yesterday := r.set().ID
+		startWith := func(of *replica) *Manager {
+			m := bareManager()
+			m.cfg, m.table.replicas = r.manager.cfg, maps.Clone(r.manager.table.replicas)
+			m.table.replicas[yesterday] = of
+			return m
+		}
+		require.ErrorIs(t, startWith(newReplica(yesterday, 1)).Ready(midnight), errNotOpen)
+
+		broken := newReplica(yesterday, 1)
+		broken.retry.markBroken(errDisk)
+		require.NoError(t, startWith(broken).Ready(midnight), "no restart would mend it")
+
+		started := startWith(r.manager.table.replicas[yesterday])
+		require.NoError(t, started.Ready(midnight))
+		started.table.replicas[yesterday] = newReplica(yesterday, 1)
+		require.NoError(t, started.Ready(midnight), "a backfill opens old sets on all nodes at once")
 	})
 }

@@ -20,6 +20,8 @@ type table struct {
 	// leaving has replicas that were removed from their sets, until the removal is
 	// reported. They are not in replicas.
 	leaving map[replicaID]*replica
+	// loadedBefore means that the node has been ready once; see loadedBeforeLocked.
+	loadedBefore bool
 }
 
 func newTable() *table {
