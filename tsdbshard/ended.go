@@ -41,16 +41,21 @@ func (s *Shard) EndedSeries(now time.Time, quiet time.Duration) int64 {
 // countBefore counts the series below a ref that have no sample from a time on (ms). Those without any
 // sample may still get one, until that time has passed the start of the set.
 func (s *Shard) countBefore(since int64, next uint32) (ended int64) {
+	s.mu.Lock()
+	if s.st != nil {
+		s.st.growLifetimes() // a start leaves that to their first use
+	}
+	st := s.st
+	s.mu.Unlock()
 	var live selection.Set
 	for ref := uint32(0); ref < next; ref += rowsPerLock {
-		s.mu.Lock()
-		if st := s.st; st != nil && since > st.bounds.Range.Start {
-			st.growLifetimes() // a start leaves that to their first use
+		s.mu.RLock()
+		if st != nil && st == s.st && since > st.bounds.Range.Start {
 			end := max(min(ref+rowsPerLock, next, st.table.next), ref)
 			live = st.lifetimes.appendLive(live[:0], ref, end, st.lifetimes.clock.Window(since, math.MaxInt64))
 			ended += int64(end-ref) - int64(live.Count())
 		}
-		s.mu.Unlock()
+		s.mu.RUnlock()
 	}
 	return ended
 }

@@ -36,8 +36,8 @@ type Shares struct {
 	Limit int64
 	// Series is the need of the series from which on new ones are rejected (PROTOCOL 38).
 	Series int64
-	// CarriedSeries replaces Series for those that the previous bucket has. Their memory is reserved,
-	// so only a node that was over its share before reaches it.
+	// CarriedSeries replaces Series for those that the previous bucket has. The memory of the live ones is
+	// reserved, so a node reaches it only if it was over its share before, or if many ended series return.
 	CarriedSeries int64
 	// Routes bounds the route caches. It is a part of Series.
 	Routes int64

@@ -15,7 +15,7 @@ func memoryPlan(s *config.Config) *memory.Plan {
 // trackStorage enters the memory of the replicas in the ledger.
 func (n *Node) trackStorage() {
 	n.memory.Track(memory.SeriesPeak, n.series.Need)
-	n.memory.Track(memory.Series, func() int64 { return n.series.Usage().Held() + n.replicas.LingeringBytes() })
+	n.memory.Track(memory.Series, func() int64 { return n.series.Held() + n.replicas.LingeringBytes() })
 	n.memory.Track(memory.PageCache, n.replicas.PageCacheBytes)
 	n.memory.Track(memory.Memcaches, func() (bytes int64) {
 		for _, r := range n.open.Open() {

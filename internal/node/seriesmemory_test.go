@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/testing/testserver"
@@ -107,4 +109,32 @@ func TestProtocol38AnOldDayThatExceedsTheMemoryIsImportedInSeveralSeals(t *testi
 			t.Errorf("group %d has %v series; want 500", group, got)
 		}
 	}
+}
+
+func TestEndedSeriesLowerTheNeedThatANodeReports(t *testing.T) {
+	t.Parallel()
+	s := testserver.Settings(t.TempDir())
+	s.MemoryBytes = config.GiB
+	var clock testserver.Clock
+	noon := clock.Now().Truncate(s.Buckets.Span).Add(s.Buckets.Span / 2)
+	clock.Move(noon.Sub(clock.Now()))
+	n := startNodeAt(t, s, clock.Now)
+	write := func(group int, at time.Time) {
+		status, text := n.importText(t, urls(group, at))
+		require.Equal(t, http.StatusNoContent, status, text)
+	}
+	for group := range 3 {
+		write(group, noon.Add(-3*time.Hour))
+	}
+	clock.Move(time.Minute)
+	require.Greater(t, n.series.Need(), 2*n.series.Held()*9/10)
+
+	write(3, noon)
+	clock.Move(time.Minute)
+	require.Less(t, n.series.Need(), n.series.Held()*3/2)
+	var ended int64
+	for _, set := range n.series.WithLimits(n.replicas.Footprint()).Sets {
+		ended += set.Ended
+	}
+	require.EqualValues(t, 1500, ended)
 }

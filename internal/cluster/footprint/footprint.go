@@ -66,6 +66,13 @@ func (s Set) Times(factor float64) Set {
 	return Set{scale(s.Series), scale(s.Ended), scale(s.IndexBytes), scale(s.SealBytes), scale(s.DiskBytes)}
 }
 
+// Churned returns the set after churn has multiplied its series by a factor. It has as many live ones as before.
+func (s Set) Churned(factor float64) Set {
+	grown := s.Times(factor)
+	grown.Ended = max(grown.Series-s.live(), 0)
+	return grown
+}
+
 // Age tells how the time of a set relates to the present.
 type Age uint8
 

@@ -24,3 +24,7 @@ func TestTheLargerOfTwoSetsHasTheMostLiveSeries(t *testing.T) {
 	require.Equal(t, Set{Series: 40, Ended: 26}, yesterday.Max(today))
 	require.Equal(t, yesterday, Set{}.Max(yesterday))
 }
+
+func TestChurnAddsOnlyEndedSeries(t *testing.T) {
+	require.Equal(t, Set{Series: 36, Ended: 26, IndexBytes: 3600}, Set{Series: 12, Ended: 2, IndexBytes: 1200}.Churned(3))
+}

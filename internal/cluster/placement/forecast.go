@@ -68,7 +68,7 @@ func (f *forecast) expectedBucket(policy quorate.PolicyID) footprint.Set {
 		return open
 	}
 	growth := float64(min(sealed[0].Series, sealed[1].Series)) / float64(max(open.Series, 1))
-	expected := open.Times(min(max(growth, 1), maxGrowth))
+	expected := open.Churned(min(max(growth, 1), maxGrowth))
 	expected.DiskBytes = max(open.DiskBytes, min(sealed[0].DiskBytes, sealed[1].DiskBytes))
 	return expected
 }

@@ -29,15 +29,6 @@ type Footprint struct {
 	SealBytes int64
 }
 
-// Held returns the memory that the series hold now.
-func (u Usage) Held() int64 {
-	held := u.RouteBytes
-	for _, f := range u.Sets {
-		held += f.IndexBytes
-	}
-	return held
-}
-
 // plan sums up the sets of a node.
 type plan struct {
 	limit, routes int64

@@ -85,27 +85,35 @@ func (s *Memory) Usage() serieslimit.Usage {
 	return u
 }
 
-// endedIn counts the ended series of a replica. Sets of late or imported samples have no reserve, so it skips them.
-func (s *Memory) endedIn(r *replicas.Replica) int64 {
-	lateWindow, age := s.ageOf(s.config.Meta.Client.Map(), r.Set())
-	if age == footprint.Old {
-		return 0
+// Held returns the memory that the series of this node hold now. Unlike Usage, it never waits for a shard.
+func (s *Memory) Held() int64 {
+	held := s.routeBytes()
+	for _, r := range s.config.Replicas.Open() {
+		held += r.Shard().Footprint().IndexBytes
 	}
-	return r.Shard().EndedSeries(s.config.Now(), footprint.QuietFor(lateWindow))
+	return held
 }
 
-// ageOf returns the age of a set, and unless it is old the late window of its policy.
-func (s *Memory) ageOf(m *metasvc.Map, id quorate.ReplicaSetID) (lateWindow time.Duration, _ footprint.Age) {
-	set := m.Set(id)
+// endedIn counts the ended series of a replica. It skips sets of late or imported samples, which have no reserve.
+func (s *Memory) endedIn(r *replicas.Replica) int64 {
+	m := s.config.Meta.Client.Map()
+	bucket, policy := ownersOf(m, m.Set(r.Set()))
+	if policy == nil || bucket.OnDemand {
+		return 0
+	}
+	return r.Shard().EndedSeries(s.config.Now(), footprint.QuietFor(policy.LateWindow))
+}
+
+// ownersOf returns the bucket and the policy of a set. The policy is nil for an overlay, or if a record is gone.
+func ownersOf(m *metasvc.Map, set *metasvc.ReplicaSet) (*metasvc.Bucket, *metasvc.Policy) {
 	if set == nil || set.Base != 0 {
-		return 0, footprint.Old
+		return nil, nil
 	}
-	if bucket := m.BucketOf(set); bucket != nil {
-		if policy := m.Policy(bucket.Policy); policy != nil {
-			return policy.LateWindow, footprint.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
-		}
+	bucket := m.BucketOf(set)
+	if bucket == nil {
+		return nil, nil
 	}
-	return 0, footprint.Old
+	return bucket, m.Policy(bucket.Policy)
 }
 
 func (s *Memory) answer(context.Context, quorate.NodeID, *nodeproto.MemoryRequest) (*nodeproto.MemoryResponse, error) {
@@ -144,7 +152,10 @@ func (s *Memory) Set(id quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age) 
 	if set == nil {
 		return nil, footprint.Old
 	}
-	_, age := s.ageOf(m, id)
+	age := footprint.Old
+	if bucket, policy := ownersOf(m, set); policy != nil {
+		age = footprint.AgeOf(bucket.Range, policy.LateWindow, s.config.Now())
+	}
 	if !hasIndex(set) {
 		return nil, age
 	}
@@ -239,7 +250,7 @@ func (s *Memory) Describe(to chan<- *prometheus.Desc) {
 
 // Collect sends the metrics.
 func (s *Memory) Collect(to chan<- prometheus.Metric) {
-	to <- instruments.Constant(seriesHeldBytes, prometheus.GaugeValue, float64(s.Usage().Held()))
+	to <- instruments.Constant(seriesHeldBytes, prometheus.GaugeValue, float64(s.Held()))
 	to <- instruments.Constant(seriesNeedBytes, prometheus.GaugeValue, float64(s.gate.Need()))
 	share := math.Inf(1)
 	if s.config.MemoryBytes > 0 {
