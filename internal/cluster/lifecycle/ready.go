@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/quorate/quorate/metasvc"
 )
@@ -53,7 +54,7 @@ func (m *Manager) loadedBeforeLocked(current *metasvc.Map, now int64) error {
 			if !here || set.State != metasvc.ReplicaSetOpen || !set.HasFormed(member.Replica) {
 				continue
 			}
-			if err := m.table.replicas[set.ID].loadingLocked(); err != nil {
+			if err := m.table.replicas[set.ID].loadingLocked(time.Now()); err != nil {
 				return fmt.Errorf("set %v of the bucket before %w", set.ID, err)
 			}
 		}
@@ -72,10 +73,20 @@ func setsBefore(current *metasvc.Map, p *metasvc.Policy, now int64) []*metasvc.R
 	return nil
 }
 
-// loadingLocked is readyLocked, but only for the reasons that end by themselves.
-func (r *replica) loadingLocked() error {
-	if err := r.readyLocked(); errors.Is(err, errNotOpen) || errors.Is(err, errReplaying) {
+// leaderPatience is for how long a set of the bucket before counts as loading while it has no leader.
+const leaderPatience = 10 * time.Second
+
+// loadingLocked is readyLocked, but only for the reasons that end by themselves. A replica that has just
+// opened knows no leader yet, and its replay waits for one.
+func (r *replica) loadingLocked(now time.Time) error {
+	err := r.readyLocked()
+	switch {
+	case errors.Is(err, errNotOpen), errors.Is(err, errReplaying):
 		return err
+	case !errors.Is(err, errNoLeader), r.isReplayedLocked():
+		return nil
+	case now.Sub(r.opened) < leaderPatience:
+		return errReplaying
 	}
 	return nil
 }

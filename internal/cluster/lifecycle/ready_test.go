@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"errors"
 	"maps"
 	"testing"
 	"time"
@@ -60,5 +61,28 @@ func TestAStartIsNotReadyBeforeYesterdaysOpenSets(t *testing.T) {
 		require.NoError(t, started.Ready(midnight))
 		started.table.replicas[yesterday] = newReplica(yesterday, 1)
 		require.NoError(t, started.Ready(midnight), "a backfill opens old sets on all nodes at once")
+	})
+}
+
+func TestAReplayThatWaitsForALeaderCountsAsLoadingForAWhile(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.start(t)
+		c.awaitOpen(t)
+		set := c.set().ID
+		c.write(t, early)
+		c.awaitApplied(t, set, c.nodes...)
+		for _, r := range c.nodes {
+			r.close(t)
+		}
+		alone := c.one()
+		alone.start(t, nil)
+		testwait.For(t, "the replica to open", func() bool { return errors.Is(alone.manager.Ready(bucketStart), errNoLeader) })
+
+		table := alone.manager.table
+		table.mu.Lock()
+		defer table.mu.Unlock()
+		require.ErrorIs(t, table.replicas[set].loadingLocked(time.Now()), errReplaying)
+		require.NoError(t, table.replicas[set].loadingLocked(time.Now().Add(leaderPatience)), "its majority may be lost")
 	})
 }

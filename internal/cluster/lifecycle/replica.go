@@ -28,6 +28,8 @@ type replica struct {
 	group  *raftset.Group
 	shard  *tsdbshard.Shard
 	sealed *tsdbshard.Sealed
+	// opened is when group was set.
+	opened time.Time
 	// file is the hash of sealed. If the set's record has another one, the file is a substitute.
 	file [32]byte
 	// leftover means that the replica is sealed and its earlier files are not in the
@@ -140,7 +142,7 @@ func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.S
 	remote := len(m.absentBlocks(r, shard)) > 0
 	m.table.mu.Lock()
 	r.remote = remote
-	r.group, r.shard = group, shard
+	r.group, r.shard, r.opened = group, shard, time.Now()
 	r.retry.recovered()
 	m.table.mu.Unlock()
 	m.metrics.opened.Inc()

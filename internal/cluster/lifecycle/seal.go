@@ -71,7 +71,7 @@ func (m *Manager) seal(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // longestStart is for how long after a start seals may wait for the current bucket.
 const longestStart = 30 * time.Second
 
-// isStarting reports whether the current bucket is still being loaded after a start. A seal would take
+// isStarting reports whether the open buckets are still being loaded after a start. A seal would take
 // half of the cores from that, because no writes arrive yet that it could yield to.
 func (m *Manager) isStarting() bool {
 	if time.Since(m.started) > longestStart {
