@@ -24,7 +24,7 @@ func (l *loader) noteSpelled() {
 	c.spelled.memcaches = (memcache || allMemcaches) && c.MemcachesMayGrow()
 	_, pageCache := l.origins["storage.page_cache_bytes"]
 	c.spelled.pageCache = pageCache && c.Storage.PageCacheBytes == Default().Storage.PageCacheBytes
-	_, queryMemory := l.origins["query.max_memory_bytes"]
+	_, queryMemory := l.origins[queryMemoryPath]
 	c.spelled.queryMemory = queryMemory && c.Query.MaxMemoryBytes == Default().Query.MaxMemoryBytes
 }
 

@@ -92,6 +92,11 @@ func compare(running, saved Config) (r Reload) {
 		case added: // the default need not be in force
 			change.From = "unset"
 			r.Kept = append(r.Kept, change)
+		case s.path == queryMemoryPath && running.queriesGrow() != saved.queriesGrow():
+			if running.queriesGrow() {
+				change.From = "unset"
+			}
+			r.Changed = append(r.Changed, change)
 		case s.canonical() == next[i].canonical():
 		case s.isLive():
 			r.Changed = append(r.Changed, change)
@@ -160,6 +165,7 @@ func (l *Live) Reload(apply func(next *Config, changed []Change) error) (Reload,
 	for _, change := range done.Changed {
 		next.set("reload", change.Setting, change.To)
 	}
+	next.config.spelled.queryMemory = wanted.spelled.queryMemory
 	// The file is valid as a whole, but only a part of it becomes current.
 	next.checkTogether()
 	if len(next.errs) > 0 {

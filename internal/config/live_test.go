@@ -91,16 +91,18 @@ func TestAReloadComparesWrittenValues(t *testing.T) {
 		before, after   string
 		reload, restart []string
 	}{
-		"nothing":           {},
-		"a smaller cache":   {after: "query: {result_cache_bytes: 8MiB}", reload: []string{"query.result_cache_bytes"}},
-		"a removed budget":  {before: "query: {max_memory_bytes: 600MiB}", reload: []string{"query.max_memory_bytes"}},
-		"a larger request":  {after: "write: {max_decoded_bytes: 400MiB}", reload: []string{"write.max_decoded_bytes"}},
-		"the page cache":    {after: "storage: {page_cache_bytes: 300MiB}", restart: []string{"storage.page_cache_bytes"}},
-		"a larger memcache": {after: "flush: {max_memcache_bytes: 200MiB}", restart: []string{"flush.max_memcache_bytes"}},
-		"the memory":        {after: "memory_bytes: 2GiB", restart: []string{"memory_bytes"}},
-		"a written default": {after: "buckets: {retention: 30d}", restart: []string{"buckets.retention"}},
-		"a list's order":    {before: "cluster: {join: 'a:1,b:1'}", after: "cluster: {join: ['b:1', 'a:1']}"},
-		"a comment":         {before: alerting, after: alerting + " # on call"},
+		"nothing":             {},
+		"a smaller cache":     {after: "query: {result_cache_bytes: 8MiB}", reload: []string{"query.result_cache_bytes"}},
+		"a removed budget":    {before: "query: {max_memory_bytes: 600MiB}", reload: []string{"query.max_memory_bytes"}},
+		"a written budget":    {after: "query: {max_memory_bytes: 512MiB}", reload: []string{"query.max_memory_bytes"}},
+		"down to the default": {before: "query: {max_memory_bytes: 1GiB}", after: "query: {max_memory_bytes: 512MiB}", reload: []string{"query.max_memory_bytes"}},
+		"a larger request":    {after: "write: {max_decoded_bytes: 400MiB}", reload: []string{"write.max_decoded_bytes"}},
+		"the page cache":      {after: "storage: {page_cache_bytes: 300MiB}", restart: []string{"storage.page_cache_bytes"}},
+		"a larger memcache":   {after: "flush: {max_memcache_bytes: 200MiB}", restart: []string{"flush.max_memcache_bytes"}},
+		"the memory":          {after: "memory_bytes: 2GiB", restart: []string{"memory_bytes"}},
+		"a written default":   {after: "buckets: {retention: 30d}", restart: []string{"buckets.retention"}},
+		"a list's order":      {before: "cluster: {join: 'a:1,b:1'}", after: "cluster: {join: ['b:1', 'a:1']}"},
+		"a comment":           {before: alerting, after: alerting + " # on call"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			first, err := Load(write(t, c.before))

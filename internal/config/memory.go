@@ -9,6 +9,13 @@ func (c *Config) MemcachesMayGrow() bool {
 	return !c.spelled.memcaches && c.Flush.MaxMemcacheBytes == usual.MaxMemcacheBytes && c.Flush.MaxTotalMemcacheBytes+Bytes(c.lowered.Memcaches) == usual.MaxTotalMemcacheBytes
 }
 
+const queryMemoryPath = "query.max_memory_bytes"
+
+// queriesGrow reports whether nobody has chosen the memory of queries, and ShareMemory has not lowered it.
+func (c *Config) queriesGrow() bool {
+	return !c.spelled.queryMemory && c.Query.MaxMemoryBytes == Default().Query.MaxMemoryBytes
+}
+
 // ShareMemory returns the settings with the budgets that memory.NewPlan gives for a limit (bytes).
 func (c Config) ShareMemory(limit int64) Config {
 	defaults := Default()
@@ -41,7 +48,7 @@ func (c *Config) MemoryPlan(limit int64) *memory.Plan {
 	return &memory.Plan{
 		Shares: memory.SharesOf(limit), Budgets: c.budgets(), Lowered: c.lowered,
 		PageCacheGrows: !c.spelled.pageCache && c.Storage.PageCacheBytes == usual.Storage.PageCacheBytes,
-		QueriesGrow:    !c.spelled.queryMemory && c.Query.MaxMemoryBytes == usual.Query.MaxMemoryBytes,
+		QueriesGrow:    c.queriesGrow(),
 	}
 }
 

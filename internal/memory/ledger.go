@@ -70,14 +70,14 @@ func (l *Ledger) SpareForMemcaches(p *Plan) int64 {
 // free returns what the series leave of their share and of the unassigned memory.
 func (l *Ledger) free(p *Plan) int64 { return max(p.Series+p.unassigned()-l.held(SeriesPeak), 0) }
 
-// SpareForPageCache returns what the page cache may use beyond its budget: a quarter of what series and
-// memcaches leave. It is the first to give memory back.
+// SpareForPageCache returns what the page cache may use beyond its budget: a quarter of what series,
+// memcaches and running queries leave.
 func (l *Ledger) SpareForPageCache(p *Plan) int64 {
 	if !p.PageCacheGrows || p.Growth == 0 {
 		return 0
 	}
-	borrowed := 2 * max(l.held(Memcaches)-p.Memcaches, 0)
-	return min(max(l.free(p)-borrowed, 0)/4, p.Growth)
+	borrowed := 2*max(l.held(Memcaches)-p.Memcaches, 0) + max(l.held(Queries)-p.Queries, 0)
+	return min(max((l.free(p)-borrowed)/4, p.keptPageCache()), p.Growth)
 }
 
 // FlushesLag reports whether the memcaches are a half over the size at which they are flushed at the latest.

@@ -40,13 +40,12 @@ var rows = []struct {
 	{"of those, route caches", func(p *memory.Plan) int64 { return p.Routes }},
 	{"`write.max_in_flight_bytes`", func(p *memory.Plan) int64 { return p.Writes }},
 	{"`query.max_memory_bytes`", func(p *memory.Plan) int64 { return p.Queries }},
-	{"the same if that much is free", func(p *memory.Plan) int64 { return p.Queries + p.Growth }},
+	{"queries if memory is free", func(p *memory.Plan) int64 { return p.Queries + p.Growth }},
 	{"`query.max_remote_bytes`", func(p *memory.Plan) int64 { return p.RemoteReads }},
 	{"`query.result_cache_bytes`", func(p *memory.Plan) int64 { return p.ResultCache }},
 	{"`storage.page_cache_bytes`", func(p *memory.Plan) int64 { return p.PageCache }},
-	{"the same when the series take half of their share", func(p *memory.Plan) int64 {
-		return p.PageCache + ledgerOf(map[memory.User]int64{memory.SeriesPeak: p.Series / 2}).SpareForPageCache(p)
-	}},
+	{"the page cache on a full node", func(p *memory.Plan) int64 { return p.PageCache + leastSpare(p) }},
+	{"the page cache if memory is free", func(p *memory.Plan) int64 { return p.PageCache + ledgerOf(nil).SpareForPageCache(p) }},
 	{"`flush.max_total_memcache_bytes`", func(p *memory.Plan) int64 { return p.Memcaches }},
 	{"unflushed samples when the series take their whole share", func(p *memory.Plan) int64 { return p.Memcaches + full(p).SpareForMemcaches(p) }},
 	{"caches of relabelling, HA deduplication and metadata", func(p *memory.Plan) int64 { return p.WriteCaches }},
@@ -62,6 +61,11 @@ func full(p *memory.Plan) *memory.Ledger {
 	return ledgerOf(map[memory.User]int64{memory.SeriesPeak: p.Series})
 }
 
+// leastSpare returns what the page cache keeps of its growth when no memory is free.
+func leastSpare(p *memory.Plan) int64 {
+	return ledgerOf(map[memory.User]int64{memory.SeriesPeak: p.Limit}).SpareForPageCache(p)
+}
+
 func TestThePlanFitsEveryLimit(t *testing.T) {
 	for limit := 256 * mib; limit <= 64*gib; limit += 64 * mib {
 		p, smaller := defaultPlan(limit), defaultPlan(limit-64*mib)
@@ -72,7 +76,7 @@ func TestThePlanFitsEveryLimit(t *testing.T) {
 		require.IsIncreasing(t, []int64{p.Routes, p.Series, p.CarriedSeries, limit})
 		// These do not yield. Below 512 MiB, the maximum of one request and of one memcache decide.
 		memcaches := p.Memcaches + full(p).SpareForMemcaches(p)
-		peak := p.Series + memcaches + p.PageCache + p.ResultCache + p.Writes/2
+		peak := p.Series + memcaches + p.PageCache + leastSpare(p) + p.ResultCache + p.Writes/2
 		if limit >= 512*mib {
 			peak += p.MinQuery + p.SmallSeals + p.WriteCaches + p.MetricUse
 		}
@@ -115,7 +119,9 @@ func TestALargeNodeLendsWhatIsFreeToThePageCache(t *testing.T) {
 	require.Equal(t, p.Growth, ledgerOf(nil).SpareForPageCache(p))
 	require.Less(t, full(p).SpareForPageCache(p), p.Growth)
 	flushing := ledgerOf(map[memory.User]int64{memory.SeriesPeak: p.Series, memory.Memcaches: p.Memcaches + full(p).SpareForMemcaches(p)})
-	require.Zero(t, flushing.SpareForPageCache(p))
+	require.Equal(t, 192*mib, flushing.SpareForPageCache(p))
+	querying := ledgerOf(map[memory.User]int64{memory.Queries: 60 * gib})
+	require.Equal(t, 192*mib, querying.SpareForPageCache(p))
 
 	cached := ledgerOf(map[memory.User]int64{memory.PageCache: p.PageCache + 7})
 	require.EqualValues(t, 7, cached.BesideQueries(p)-ledgerOf(nil).BesideQueries(p))

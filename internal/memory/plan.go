@@ -11,6 +11,8 @@ const (
 
 	// The page cache and the queries may each grow by a 16th of the memory above largeLimit.
 	largeLimit, growthPart = 4 * gib, 16
+	// maxKeptPageCache is as much as the memcaches of a full node can spare.
+	maxKeptPageCache = 192 * mib
 
 	// maxRowBuffers is the default budget of queries, which covers the rows that are in use.
 	maxRowBuffers = 512 * mib
@@ -135,10 +137,18 @@ func NewPlan(limit int64, s Settings) Plan {
 	return p
 }
 
+// keptPageCache returns the part of its growth that the page cache never gives back.
+func (p *Plan) keptPageCache() int64 {
+	if !p.PageCacheGrows {
+		return 0
+	}
+	return min(p.Growth/4, maxKeptPageCache)
+}
+
 // unassigned returns what the series, the caches, the budgets and the garbage of a full heap leave of the limit. The
 // budgets do not grow with the limit, so with their defaults it is positive from about 9 GiB on.
 func (p *Plan) unassigned() int64 {
-	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches - p.MetricUse
+	left := p.Limit/(100+minGCPercent)*100 - p.Series - p.WriteCaches - p.MetricUse - p.keptPageCache()
 	for _, b := range p.Budgets.fields() {
 		left -= *b
 	}
