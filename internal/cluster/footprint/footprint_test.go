@@ -15,7 +15,7 @@ func TestProtocol38EndedSeriesNeedNoReserveAndNoRoute(t *testing.T) {
 	}
 	calm, churned := Set{Series: 10, IndexBytes: 1000}, Set{Series: 40, Ended: 30, IndexBytes: 4000}
 	require.EqualValues(t, 2*1000+10*routeBytesPerSeries, peak(calm, Set{}))
-	require.EqualValues(t, 3000+peak(calm, Set{}), peak(churned, Set{}))
+	require.Equal(t, 3000+peak(calm, Set{}), peak(churned, Set{}))
 	require.Equal(t, peak(churned, Set{}), peak(calm, churned), "the need does not rise at midnight")
 }
 
