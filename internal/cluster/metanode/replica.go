@@ -28,9 +28,9 @@ const (
 	// metadata replica is still a member. They are asked again while the replica runs
 	// without a leader, so a start need not wait for machines that are gone.
 	removedTimeout = time.Second
-	// leaderlessFor is how long a running replica may be without a leader before other
-	// nodes are asked that question.
-	leaderlessFor = 5 * time.Second
+	// askRemovedEvery is how often a running replica without a leader asks that question. Until
+	// a removed one has its answer, the node's map stands still, and the node may become unready.
+	askRemovedEvery = time.Second
 )
 
 // metaReplica is a replica of the metadata group with its controller, which acts while
@@ -197,7 +197,7 @@ func (s *Service) runMetaReplica(ctx context.Context) (removed bool) {
 		cancel()
 		<-stopped
 	}()
-	tick := time.NewTimer(leaderlessFor)
+	tick := time.NewTimer(askRemovedEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -214,7 +214,7 @@ func (s *Service) runMetaReplica(ctx context.Context) (removed bool) {
 			if s.Link.Replaced() || replica.group.Status().Leader.Replica == 0 && s.metaReplicaRemoved(ctx) {
 				return true
 			}
-			tick.Reset(waiting.ToTick(leaderlessFor))
+			tick.Reset(waiting.ToTick(askRemovedEvery))
 		}
 	}
 }
