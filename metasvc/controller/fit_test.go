@@ -306,17 +306,18 @@ func TestANewLeaderMovesNothingToItselfBeforeItsOwnHeartbeat(t *testing.T) {
 }
 
 func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {
-	// Each open set has one series, and needs 40 % of a node.
+	// Each open set has one series, and needs 50 % of a node, half of that as its reserve. Churn needs none.
 	for name, c := range map[string]struct {
 		series []uint64
 		fits   bool
 	}{
 		"no churn":         {[]uint64{1, 1}, true},
-		"daily churn":      {[]uint64{3, 3}, false},
+		"some daily churn": {[]uint64{2, 2}, true},
+		"more daily churn": {[]uint64{4, 4}, false},
 		"a single bad day": {[]uint64{1, 9}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := filled(t, "abc", 1, 0.4)
+			s := filled(t, "abc", 1, 0.5)
 			s.run(2*metatest.Day, time.Hour)
 			s.add("c")
 			s.beat()
@@ -329,7 +330,7 @@ func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {
 			if c.fits {
 				require.NoError(t, err)
 			} else {
-				require.ErrorContains(t, err, "would need 120 % of its memory")
+				require.ErrorContains(t, err, "would need 125 % of its memory")
 			}
 		})
 	}
