@@ -113,6 +113,7 @@ func TestProtocol24AFollowerOfACutOffLeaderConfirmsNoRead(t *testing.T) {
 		c.grow(t, c.nodes[2], 5)
 		c.lead(t, old)
 		propose(t, old.group, "x")
+		synctest.Wait() // the majority may not have included it, so it may not know its leader yet
 		lines, _ := loyal.read(t)
 		require.Contains(t, lines, "x")
 		for _, n := range c.nodes[2:] {
