@@ -143,7 +143,7 @@ type logicalMerger struct {
 	base      *baseCursor // nil without a base
 	baseBlock *block.Canonical
 	purger    purger // of the base
-	flushed   *reorderedRows
+	flushed   *flushedRows
 	g         *gatherer
 	// Scratch space.
 	parts     []part
@@ -197,15 +197,11 @@ func (v *View) canonicalOrder() (refs []uint32, tenants []*tenant) {
 }
 
 // ownSeries walks the series of the view, and the base's series between them.
-func (m *logicalMerger) ownSeries() (err error) {
+func (m *logicalMerger) ownSeries() error {
 	const imagesAtOnce = 256 // each lock may wait for an entry
 	v := m.src.View
 	order, tenants := v.canonicalOrder()
-	m.flushed = &reorderedRows{view: v, g: m.g}
-	defer func() { err = errors.Join(err, m.flushed.close()) }()
-	if err := m.flushed.sort(order, m.yield); err != nil {
-		return err
-	}
+	m.flushed = v.flushedRows(order, m.g, m.yield)
 	var live []image
 	for refs := range slices.Chunk(order, imagesAtOnce) {
 		live = v.liveImages(live[:0], refs)
@@ -235,7 +231,7 @@ func (m *logicalMerger) series(id quorate.TenantID, ref uint32, live *image) (er
 		}
 	}
 	gone := v.tombstones.of(ref)
-	if m.parts, m.rows, err = m.flushed.appendNext(m.parts, m.rows, ref, gone); err != nil {
+	if m.parts, m.rows, err = m.flushed.appendNext(m.parts, m.rows, gone); err != nil {
 		return err
 	}
 	if m.parts, err = v.appendUnflushed(m.g, m.parts, ref, gone, live); err != nil {

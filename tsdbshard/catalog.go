@@ -83,6 +83,19 @@ func (c *catalog) tenantOf(ref uint32) uint32 {
 	return tenant
 }
 
+const metricName = "__name__"
+
+// metricOf returns the number of the label with a series' metric name, or 0 if it has none.
+func (c *catalog) metricOf(ref uint32) uint32 {
+	it, _ := c.ids(ref)
+	for id, ok := it.next(); ok; id, ok = it.next() {
+		if c.name(id) == metricName {
+			return id
+		}
+	}
+	return 0
+}
+
 // labelIDs walks the numbers of a series' labels in the order of their names.
 type labelIDs struct {
 	rest []byte

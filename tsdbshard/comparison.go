@@ -126,11 +126,13 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d.hash.buf = binary.AppendUvarint(d.hash.buf, v.applied)
 	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.next))
 	d.hash.buf = AppendBoundsCommand(d.hash.buf, v.bounds)
-	for first := uint64(slice.Number) * sliceRun; first < uint64(v.next); first += uint64(slice.Of) * sliceRun {
+	refs := v.refsOf(slice)
+	d.flushed = v.flushedRows(refs, d.g, func() error { return job.Yield(ctx) })
+	for run := range slices.Chunk(refs, sliceRun) {
 		if err := job.Yield(ctx); err != nil {
 			return Digest{}, err
 		}
-		if err := d.run(uint32(first), min(uint32(first)+sliceRun, v.next)); err != nil {
+		if err := d.run(run); err != nil {
 			return Digest{}, fmt.Errorf("digest %v of set %v: %w", slice, v.shard.cfg.Set, err)
 		}
 	}
@@ -146,27 +148,34 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	return Digest{Sum: d.hash.sum(), Series: series, Samples: d.hash.samples}, nil
 }
 
+// refsOf returns the series of a slice, in ascending order.
+func (v *View) refsOf(slice wire.Slice) (refs []uint32) {
+	for first := uint64(slice.Number) * sliceRun; first < uint64(v.next); first += uint64(slice.Of) * sliceRun {
+		for ref := first; ref < min(first+sliceRun, uint64(v.next)); ref++ {
+			refs = append(refs, uint32(ref))
+		}
+	}
+	return refs
+}
+
 // digester hashes series of a view in the order of their refs.
 type digester struct {
 	view    *View
 	tenants []*tenant
 	hash    *logicalHash
 	g       *gatherer
+	flushed *flushedRows
 	// Scratch space.
-	refs   []uint32
-	images []image
-	parts  []part
-	out    logicalSeries
+	images    []image
+	exemplars []exemplarRow
+	parts     []part
+	out       logicalSeries
 }
 
-// run hashes the series with refs in [first, end).
-func (d *digester) run(first, end uint32) error {
-	d.refs = d.refs[:0]
-	for ref := first; ref < end; ref++ {
-		d.refs = append(d.refs, ref)
-	}
-	d.images = d.view.liveImages(d.images[:0], d.refs)
-	for i, ref := range d.refs {
+// run hashes the next series.
+func (d *digester) run(refs []uint32) error {
+	d.images = d.view.liveImages(d.images[:0], refs)
+	for i, ref := range refs {
 		if err := d.series(ref, &d.images[i]); err != nil {
 			return err
 		}
@@ -177,18 +186,19 @@ func (d *digester) run(first, end uint32) error {
 func (d *digester) series(ref uint32, live *image) (err error) {
 	v, out := d.view, &d.out
 	out.tenant, out.labels = d.tenants[v.tenantOf(ref)].id, v.appendCanonical(out.labels[:0], ref)
-	if d.parts, err = v.appendParts(d.g, d.parts[:0], ref, live); err != nil {
+	gone := v.tombstones.of(ref)
+	if d.parts, d.exemplars, err = d.flushed.appendNext(d.parts[:0], d.exemplars[:0], gone); err != nil {
+		return err
+	}
+	if d.parts, err = v.appendUnflushed(d.g, d.parts, ref, gone, live); err != nil {
 		return err
 	}
 	if err := out.decode(d.g, d.parts); err != nil {
 		return err
 	}
-	exemplars, err := v.exemplars(ref)
-	if err != nil {
-		return err
-	}
+	d.exemplars = v.appendUnflushedExemplars(d.exemplars, ref, gone, live)
 	out.exemplars = out.exemplars[:0]
-	for _, e := range exemplars {
+	for _, e := range mergeExemplars(d.exemplars) {
 		out.exemplars = append(out.exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
 	}
 	defer d.hash.flush() // a series without samples does not

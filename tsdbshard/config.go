@@ -36,8 +36,7 @@ type Config struct {
 	// so many more. The shard's owner must then call Shard.Merge now and then.
 	FlushMerges uint64
 	// HasRoom reports whether the disk can spare so many bytes beside the canonical blocks of all running
-	// seals. Without room, a seal or a checksum writes no temporary files, and reads pages many times
-	// instead. Shard.Merge gives up. Nil means that it always has.
+	// seals. Without room, Shard.Merge gives up. Nil means that it always has.
 	HasRoom func(bytes int64) bool
 	// Set is the ReplicaSet. Files of other sets are refused.
 	Set quorate.ReplicaSetID
@@ -54,8 +53,8 @@ type Config struct {
 	// Metrics are shared by the shards of a process. They may be nil.
 	Metrics *Metrics
 
-	// runBytes, unless 0, is the size of the runs of reorderedRows. Tests set it.
-	runBytes int
+	// batchBytes, unless 0, is the size of the batches of flushedRows. Tests set it.
+	batchBytes int
 }
 
 // Validate returns an error if a required field is missing.

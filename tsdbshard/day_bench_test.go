@@ -127,6 +127,40 @@ func BenchmarkSealADay(b *testing.B) {
 	}
 }
 
+// BenchmarkSealShortSeries reports the CPU time for each of many series with few samples, as under churn.
+func BenchmarkSealShortSeries(b *testing.B) {
+	const targets, each, rounds = 2000, 250, 12
+	r := newRig(b, b.TempDir(), openRange(0, math.MaxInt64))
+	r.shard.cfg = Config{Dir: r.dir, Set: testSet, Metrics: r.shard.metrics, Format: func() quorate.Format { return quorate.NewestFormat }}
+	for target := range targets {
+		batch := batchOf(1, 1)
+		for i := range each {
+			lset, values := dayLabels(target, i/5+i%5*dayMetrics), mix.NewSeriesOf(mix.KindOf(i), 1, target*each+i)
+			for round := range rounds {
+				batch.float(lset, int64(dayStart+137*target+15_000*round), values.Next())
+			}
+		}
+		r.write(&batch.Batch)
+		r.log, r.results = nil, nil
+	}
+	r.flush()
+	r.seal(wire.Seal{})
+	src := r.sources(nil)
+	defer src.View.Close()
+	began := cpuTime(b)
+	want, err := Checksum(b.Context(), src)
+	require.NoError(b, err)
+	summed := cpuTime(b)
+	var file wire.SealedFile
+	for b.Loop() {
+		file, _, err = Seal(b.Context(), src, r.shard.cfg, r.index)
+		require.NoError(b, err)
+	}
+	b.ReportMetric(float64(cpuTime(b)-summed)/(targets*each)/float64(b.N), "seal-ns/series")
+	b.ReportMetric(float64(summed-began)/(targets*each), "checksum-ns/series")
+	b.Logf("checksum %.8x, file %.8x", want, file.Hash)
+}
+
 // BenchmarkOpenADay loads the series of 2,000 targets.
 func BenchmarkOpenADay(b *testing.B) {
 	const targets, each = 2000, 250

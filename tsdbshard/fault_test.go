@@ -51,7 +51,7 @@ func (c *crashRig) open() error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	s, err := New(Config{Dir: crashDir, Disk: c.disk, Set: testSet, runBytes: 64})
+	s, err := New(Config{Dir: crashDir, Disk: c.disk, Set: testSet, batchBytes: 64})
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package tsdbshard
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 
@@ -50,9 +49,6 @@ const unnamedFileName = "unnamed.qblock"
 
 // mergingFileName is the same for the block of a long merge. Open removes it by its suffix.
 const mergingFileName = "merging.tmp"
-
-// reorderedPrefix begins the name of a temporary file of reorderedRows. Several walks may run at once.
-func reorderedPrefix() string { return "reordered-" + rand.Text() }
 
 // isPassingFileName reports whether a name is temporary: no record ever refers to it.
 func isPassingFileName(name string) bool { return name == unsealedFileName || name == unnamedFileName }

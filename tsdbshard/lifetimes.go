@@ -160,6 +160,7 @@ func (r *indexReader) loadedFiles() (files []*blockFile) {
 func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series selection.Set) error {
 	v := r.tv.view
 	var rows []selection.Span
+	local, hasAny := f.arriving == nil || f.arriving.arrived() != nil, f.delta.PageFilter(series)
 	for i, p := range f.lifetimes.pages {
 		if p.MinTime > r.tv.maxt || p.MaxTime < r.tv.mint || f.lifetimes.added[i].Load() {
 			continue
@@ -167,12 +168,15 @@ func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series se
 		if series = series.Seek(p.FirstRef); !series.Overlaps(p.FirstRef, p.EndRef) {
 			continue
 		}
+		if local && !hasAny(i) {
+			continue
+		}
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		// The range of a page stands for its rows if it is in an archive, or cannot be read. Whoever
 		// needs its samples gets that error.
-		if rows = append(rows[:0], p); f.arriving == nil || f.arriving.arrived() != nil {
+		if rows = append(rows[:0], p); local {
 			if exact, err := f.delta.AppendRowSpans(rows[:0], i); err == nil {
 				rows = exact
 			}

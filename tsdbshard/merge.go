@@ -163,8 +163,9 @@ func (r *fileRows) advance() error {
 }
 
 // writeDelta writes a block. The caller makes it durable.
-func writeDelta(ctx context.Context, job *workers.Job, src *deltaSource, w io.Writer) (block.Summary, error) {
-	m := &deltaMerger{src: src, job: job, g: gatherAll(), w: block.NewDeltaWriter(w, block.DeltaHeader{Set: src.set, Lo: src.lo, Hi: src.hi, FirstRef: src.firstRef})}
+func writeDelta(ctx context.Context, job *workers.Job, src *deltaSource, format quorate.Format, w io.Writer) (block.Summary, error) {
+	header := block.DeltaHeader{Set: src.set, Lo: src.lo, Hi: src.hi, FirstRef: src.firstRef}
+	m := &deltaMerger{src: src, job: job, g: gatherAll(), w: block.NewDeltaWriterOf(format, w, header)}
 	var err error
 	if m.rows, err = rowsOf(src.files); err != nil {
 		return block.Summary{}, err
@@ -279,7 +280,7 @@ func (m *deltaMerger) row(ref uint32) error {
 	if err != nil {
 		return err
 	}
-	return m.w.Row(ref, block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
+	return m.w.MetricRow(ref, m.src.metricOf(ref), block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
 }
 
 // isHalfFull reports whether a chunk is copied into a merged block unchanged. Shorter ones

@@ -62,7 +62,7 @@ func newRigOn(t failer, disk durable.Disk, dir string, b quorate.Bounds) *rig {
 
 func (r *rig) open() {
 	r.t.Helper()
-	s, err := New(Config{Dir: r.dir, Disk: r.disk, Set: testSet, runBytes: 256, Format: r.format})
+	s, err := New(Config{Dir: r.dir, Disk: r.disk, Set: testSet, batchBytes: 256, Format: r.format})
 	require.NoError(r.t, err)
 	require.NoError(r.t, s.Open(context.Background(), r.payload, r.manifest))
 	r.shard = s

@@ -14,7 +14,7 @@ import (
 )
 
 // ownCacheBytes is the size of the page cache of a shard that shares none.
-const ownCacheBytes = 4 << 20
+const ownCacheBytes = 32 << 20
 
 // Shard is the state machine of one replica. The package comment says which goroutine
 // may call which method.

@@ -7,7 +7,7 @@ import (
 
 // Only the samples pages of a delta block say what a series stores. So a large open set is sampled.
 const (
-	// maxMeasuredBytes is about how much of them is read.
+	// maxMeasuredBytes is about how much the sampled rows take. Their pages are several times as much.
 	maxMeasuredBytes = 64 << 20
 	// measuredRowBytes is what is read for a single row: a page.
 	measuredRowBytes = 32 << 10

@@ -87,6 +87,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 	states("state of format 13", 13)
 	states("state of format 14", 14)
 	states("state of format 15", 15)
+	states("state of format 16", 16)
 
 	path := filepath.Join("testdata", "encodings.txt")
 	if *updateEncodings {

@@ -115,9 +115,12 @@ func (d *Delta) AppendChunks(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([
 // AppendShared is AppendChunks for chunks that are used only briefly. They keep their
 // whole pages in memory, and equal columns share memory.
 func (d *Delta) AppendShared(dst []chunk.Chunk, ref uint32, mint, maxt int64) ([]chunk.Chunk, error) {
+	if d.isStriped() {
+		return d.appendStriped(dst, ref, mint, maxt)
+	}
 	pages := d.dir.sections[pageSamples].pages
 	for i := firstWith(pages, uint64(ref)); i < len(pages) && pages[i].first <= uint64(ref); i++ {
-		if pages[i].mint > maxt || pages[i].maxt < mint {
+		if !pages[i].overlaps(mint, maxt) {
 			continue
 		}
 		var err error

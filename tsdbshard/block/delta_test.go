@@ -27,7 +27,7 @@ func (m *model) writeDelta(w *DeltaWriter) (Summary, error) {
 		if s.newest.Kind == 0 && len(s.chunks) == 0 {
 			continue
 		}
-		if err := w.Row(testDelta.FirstRef+uint32(i), s.newest, s.chunks); err != nil {
+		if err := w.MetricRow(testDelta.FirstRef+uint32(i), uint32(i%5), s.newest, s.chunks); err != nil {
 			return Summary{}, err
 		}
 	}
@@ -46,16 +46,24 @@ func (m *model) writeDelta(w *DeltaWriter) (Summary, error) {
 
 func (m *model) delta(tb testing.TB) ([]byte, Summary) {
 	tb.Helper()
+	return m.deltaOf(tb, quorate.NewestFormat)
+}
+
+// deltaFormats has a format for each version of delta blocks.
+var deltaFormats = []quorate.Format{quorate.OldestFormat, StripesFormat}
+
+func (m *model) deltaOf(tb testing.TB, format quorate.Format) ([]byte, Summary) {
+	tb.Helper()
 	var b bytes.Buffer
-	s, err := m.writeDelta(NewDeltaWriter(&b, testDelta))
+	s, err := m.writeDelta(NewDeltaWriterOf(format, &b, testDelta))
 	require.NoError(tb, err)
 	return b.Bytes(), s
 }
 
 func TestADeltaBlockGivesBackWhatWasWritten(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(12) {
 		m := newModel(t, seed, modelConfig{tenants: 4, series: 150, samples: 700, start: testStart})
-		data, summary := m.delta(t)
+		data, summary := m.deltaOf(t, deltaFormats[seed%2])
 		require.Equal(t, sha256.Sum256(data), summary.Hash)
 		require.Equal(t, uint64(len(data)), summary.Bytes)
 		f := fileOf(data)
@@ -90,6 +98,7 @@ func (m *model) checkDelta(tb testing.TB, d *Delta) {
 		newest[ref] = n
 		return nil
 	}))
+	m.checkBatches(tb, d)
 	rows := d.Rows()
 	for i, s := range m.series {
 		ref := testDelta.FirstRef + uint32(i)
@@ -134,6 +143,26 @@ func (m *model) checkDelta(tb testing.TB, d *Delta) {
 		return nil
 	}))
 	require.Equal(tb, m.metadata, metadata)
+}
+
+// checkBatches reads all series with EachRow, every third at a time.
+func (m *model) checkBatches(tb testing.TB, d *Delta) {
+	tb.Helper()
+	for first := range 3 {
+		var refs []uint32
+		for i := first; i < len(m.series); i += 3 {
+			refs = append(refs, testDelta.FirstRef+uint32(i))
+		}
+		got := make([][]chunk.Chunk, len(refs))
+		require.NoError(tb, d.EachRow(refs, func(at int, chunks []chunk.Chunk) error {
+			got[at] = append(got[at], chunks...)
+			own(got[at])
+			return nil
+		}))
+		for at, ref := range refs {
+			requireChunks(tb, m.series[ref-testDelta.FirstRef].chunks, got[at])
+		}
+	}
 }
 
 func requireChunks(tb testing.TB, want, got []chunk.Chunk) {

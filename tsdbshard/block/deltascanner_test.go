@@ -24,9 +24,10 @@ func scanAll(t *testing.T, s *DeltaScanner, refs []uint32) (all [][]chunk.Chunk)
 }
 
 func TestAScannerFindsTheSameChunksWithAnyCache(t *testing.T) {
-	for _, cfg := range []modelConfig{{tenants: 3, series: 200, samples: 600, start: testStart}, {tenants: 1, series: 12, samples: 30_000, start: testStart}} {
+	short, long := modelConfig{tenants: 3, series: 200, samples: 600, start: testStart}, modelConfig{tenants: 1, series: 12, samples: 30_000, start: testStart}
+	for i, cfg := range []modelConfig{short, short, long, long} {
 		m := newModel(t, 3, cfg)
-		data, _ := m.delta(t)
+		data, _ := m.deltaOf(t, deltaFormats[i%2])
 		var refs []uint32
 		for _, stride := range []int{1, 37, 1} {
 			for i := range len(m.series) + 2 {

@@ -34,7 +34,7 @@ func (s deltaStage) String() string {
 }
 
 // DeltaWriter writes a delta block in one pass: definitions, rows, exemplars, metadata,
-// Finish. It keeps nothing that is passed to it. In memory it holds one page of each
+// Finish. It keeps nothing that is passed to it. In memory it holds a stripe, one page of each
 // kind and the directory, about 25 bytes per written page plus a few per tenant. After
 // an error, all calls return that error.
 type DeltaWriter struct {
@@ -46,6 +46,7 @@ type DeltaWriter struct {
 	defined   rowsWriter
 	newest    newestWriter
 	samples   samplesWriter
+	stripes   *stripeWriter // takes the place of samples from StripesFormat on
 	exemplars blobWriter
 	row       []byte // scratch
 	metadata  metadataWriter
@@ -53,13 +54,23 @@ type DeltaWriter struct {
 	any       bool   // last is set in this stage
 }
 
-// NewDeltaWriter starts a delta block on w. The caller publishes the file.
+// NewDeltaWriter is NewDeltaWriterOf for the oldest format, which every binary reads.
 func NewDeltaWriter(w io.Writer, h DeltaHeader) *DeltaWriter {
+	return NewDeltaWriterOf(quorate.OldestFormat, w, h)
+}
+
+// NewDeltaWriterOf starts a delta block of a format on w. The caller publishes the file.
+func NewDeltaWriterOf(format quorate.Format, w io.Writer, h DeltaHeader) *DeltaWriter {
 	d := &DeltaWriter{header: header{kind: kindDelta, delta: h}, summary: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
-	d.f = newFileWriter(w, version1, &d.header)
+	if format >= StripesFormat {
+		d.f = newFileWriter(w, version3, &d.header)
+		d.stripes = &stripeWriter{f: d.f, samples: samplesWriter{f: d.f, place: shapesInStripe}}
+	} else {
+		d.f = newFileWriter(w, version1, &d.header)
+	}
 	d.defined = rowsWriter{f: d.f, kind: pageDefinitions, target: definitionsTarget}
 	d.newest.rows = rowsWriter{f: d.f, kind: pageNewest, target: newestTarget}
-	d.samples = samplesWriter{f: d.f, own: true}
+	d.samples = samplesWriter{f: d.f, place: shapesInPage}
 	d.exemplars = newBlobWriter(d.f, pageExemplars, exemplarsTarget)
 	d.metadata.rows = rowsWriter{f: d.f, kind: pageMetadata, target: metadataTarget}
 	return d
@@ -78,6 +89,9 @@ func (w *DeltaWriter) enter(stage deltaStage) error {
 		case stageRows:
 			w.newest.rows.flush()
 			w.samples.flush()
+			if w.stripes != nil {
+				w.stripes.flush()
+			}
 		case stageExemplars:
 			w.exemplars.flush()
 		case stageMetadata:
@@ -134,9 +148,15 @@ func (w *DeltaWriter) ref(ref uint32) error {
 	return nil
 }
 
-// Row adds a series' samples, in ascending order of ref: its newest sample, or chunks
-// in order of time without overlap, or both.
+// Row is MetricRow for series that all count as one metric.
 func (w *DeltaWriter) Row(ref uint32, newest Newest, chunks []chunk.Chunk) error {
+	return w.MetricRow(ref, 0, newest, chunks)
+}
+
+// MetricRow adds a series' samples, in ascending order of ref: its newest sample, or chunks
+// in order of time without overlap, or both. metric is any number that is equal for series
+// that are read together. It decides only where the row lies.
+func (w *DeltaWriter) MetricRow(ref, metric uint32, newest Newest, chunks []chunk.Chunk) error {
 	if err := w.enter(stageRows); err != nil {
 		return err
 	}
@@ -152,7 +172,11 @@ func (w *DeltaWriter) Row(ref uint32, newest Newest, chunks []chunk.Chunk) error
 	if newest.Kind != 0 {
 		w.newest.add(ref, newest)
 	}
-	if len(chunks) > 0 {
+	switch {
+	case len(chunks) == 0:
+	case w.stripes != nil:
+		w.stripes.add(ref, metric, chunks)
+	default:
 		w.samples.add(ref, chunks)
 	}
 	w.summary.Rows++

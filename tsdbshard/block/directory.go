@@ -75,8 +75,8 @@ func readDirectory(body []byte, version uint8, offset int64) (*directory, error)
 	if n == 0 || codec.end != offset {
 		return nil, fmt.Errorf("%w: %d pages end at %d, but the directory begins at %d", ErrDamaged, n, codec.end, offset)
 	}
-	if d.header.kind == kindDelta && version != version1 {
-		return nil, fmt.Errorf("%w: a delta block of version %d", ErrFormat, version)
+	if !d.header.kind.hasVersion(version) {
+		return nil, fmt.Errorf("%w: a %v block of version %d", ErrFormat, d.header.kind, version)
 	}
 	for k := range d.sections {
 		s := &d.sections[k]

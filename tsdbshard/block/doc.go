@@ -1,5 +1,5 @@
 // Package block writes and reads the immutable files in which a shard stores samples.
-// There are two kinds. The flushes of an open set write delta blocks, with rows sorted
+// There are two kinds. The flushes of an open set write delta blocks, with rows found
 // by ref. A sealed set has one canonical block, with series sorted by tenant and labels,
 // their summaries, and an index for Prometheus' queriers. docs/format/block.md specifies the bytes;
 // DESIGN.md has the choices and figures.

@@ -37,6 +37,9 @@ func (e *pageEntry) stored() pageKind {
 	return e.kind
 }
 
+// overlaps reports whether a samples page may have chunks in [mint, maxt].
+func (e *pageEntry) overlaps(mint, maxt int64) bool { return e.mint <= maxt && e.maxt >= mint }
+
 func (e *pageEntry) hasKey() bool   { return !e.leaf && (e.kind == pageValues || e.kind == pageMetadata) }
 func (e *pageEntry) hasTimes() bool { return !e.leaf && e.kind == pageSamples }
 
@@ -66,7 +69,7 @@ func (d *entryCodec) append(dst []byte, e *pageEntry) []byte {
 		flags |= entryLeaf
 	}
 	dst = append(dst, flags)
-	if d.version >= version2 {
+	if d.version == version2 {
 		dst = binary.AppendUvarint(dst, uint64(e.offset-d.end))
 	}
 	dst = binary.AppendUvarint(dst, uint64(e.length))
@@ -89,12 +92,12 @@ func (d *entryCodec) append(dst []byte, e *pageEntry) []byte {
 func (d *entryCodec) read(c *cursor.Cursor, limit int64) (e pageEntry) {
 	flags := c.U8()
 	e.kind, e.continued, e.leaf = pageKind(flags&^(entryContinued|entryLeaf)), flags&entryContinued != 0, flags&entryLeaf != 0
-	if !e.kind.isListedIn(d.version) || e.leaf && (d.version < version2 || !e.kind.mayHaveLeaves()) {
+	if !e.kind.isListedIn(d.version) || e.leaf && (d.version != version2 || !e.kind.mayHaveLeaves()) {
 		c.Fail()
 		return pageEntry{}
 	}
 	gap := uint64(0)
-	if d.version >= version2 {
+	if d.version == version2 {
 		gap = c.Uvarint()
 	}
 	length := c.Uvarint()

@@ -81,7 +81,7 @@ func (f *fileWriter) writePage(e pageEntry, body []byte, compress bool) {
 		return
 	}
 	e.length, e.checksum = uint32(len(f.page)), checksumOf(f.page)
-	if f.version < version2 || !slices.Contains(together[:], e.stored()) {
+	if f.version != version2 || !slices.Contains(together[:], e.stored()) {
 		f.place(e, f.page)
 		return
 	}
@@ -132,7 +132,7 @@ func (f *fileWriter) writeLeaves() {
 // finish writes directory and footer and completes the summary. tenants are the encoded entries of
 // the tenants.
 func (f *fileWriter) finish(h *header, s *Summary, tenants []byte) error {
-	if f.version >= version2 {
+	if f.version == version2 {
 		f.writeHeld()
 		f.writeLeaves()
 	}

@@ -13,10 +13,11 @@ const (
 	magic       = "QRBLOCK\x00"
 )
 
-// The versions of a block. Delta blocks have only the first.
+// The versions of a block.
 const (
 	version1 = 1
-	version2 = 2 // summaries and leaves
+	version2 = 2 // canonical blocks with summaries and leaves
+	version3 = 3 // delta blocks with stripes
 )
 
 // footer holds the last bytes of a file.
@@ -47,8 +48,8 @@ func readFooter(b []byte, size int64) (footer, error) {
 		return footer{}, fmt.Errorf("%w: checksum is %08x, computed %08x", ErrDamaged, want, got)
 	}
 	v := binary.LittleEndian.Uint32(b[16:])
-	if v < version1 || v > version2 {
-		return footer{}, fmt.Errorf("%w: version %d (this binary knows %d to %d)", ErrFormat, v, version1, version2)
+	if v < version1 || v > version3 {
+		return footer{}, fmt.Errorf("%w: version %d (this binary knows %d to %d)", ErrFormat, v, version1, version3)
 	}
 	f := footer{version: uint8(v), directoryOffset: int64(binary.LittleEndian.Uint64(b)), directoryLength: binary.LittleEndian.Uint32(b[8:])}
 	if f.directoryOffset < 0 || f.directoryLength < pageFrameBytes || binary.LittleEndian.Uint32(b[12:]) != 0 ||

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 )
 
@@ -78,7 +79,10 @@ func FuzzPageBodies(f *testing.F) {
 	m := newModel(f, 3, modelConfig{tenants: 3, series: 60, samples: 300, start: testStart})
 	delta, _ := m.delta(f)
 	canonical, _ := m.canonical(f)
-	for _, data := range [][]byte{delta, canonical} {
+	striped, err := OpenDelta(fileOf(delta), testDelta)
+	require.NoError(f, err)
+	plain, _ := m.deltaOf(f, quorate.OldestFormat)
+	for _, data := range [][]byte{plain, delta, canonical} {
 		dir, err := openDirectory(fileOf(data), int64(len(data)))
 		require.NoError(f, err)
 		o := newFile(fileOf(data), dir, nil)
@@ -105,6 +109,8 @@ func FuzzPageBodies(f *testing.F) {
 		}
 		_, err = readLeaf(body, &pageEntry{kind: pageSamples, offset: 1 << 30})
 		refuses(t, err)
+		_, err = striped.readStripe(body)
+		refuses(t, err)
 		_, err = readShapesPage(body)
 		refuses(t, err)
 		var newest newestReader
@@ -124,10 +130,10 @@ func fuzzSamples(t *testing.T, body []byte) {
 	if err != nil {
 		return
 	}
-	inDelta, inCanonical := kindDelta.checkShapes(&p.samplesParts), kindCanonical.checkShapes(&p.samplesParts)
+	inDelta, inCanonical := p.checkPlace(shapesInPage), p.checkPlace(shapesInSeries)
 	refuses(t, inDelta)
 	refuses(t, inCanonical)
-	if (inDelta == nil) == (inCanonical == nil) {
+	if inStripe := p.checkPlace(shapesInStripe); (inDelta == nil) != (inCanonical != nil && inStripe != nil) {
 		t.Fatalf("a page with %d shapes is taken in both kinds of blocks or in none: %v", len(p.shapes), inDelta)
 	}
 	for i, row := range p.rows {

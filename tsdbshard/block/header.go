@@ -27,6 +27,14 @@ func (k kind) String() string {
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
+// hasVersion reports whether blocks of this kind exist in a version.
+func (k kind) hasVersion(version uint8) bool {
+	if k == kindDelta {
+		return version != version2
+	}
+	return version != version3
+}
+
 // DeltaHeader identifies a delta block.
 type DeltaHeader struct {
 	// Set is the ReplicaSet whose log entries the block contains.

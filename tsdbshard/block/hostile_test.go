@@ -20,7 +20,7 @@ func TestASamplesPageHasShapesOfItsOwnInADeltaBlockAlone(t *testing.T) {
 	_, short := longRow(t)
 	var b bytes.Buffer
 	w := NewDeltaWriter(&b, testDelta)
-	w.samples.own = false
+	w.samples.place = shapesInSeries
 	require.NoError(t, w.Define(1, wire.AppendLabel(nil, "a", "b")))
 	require.NoError(t, w.Row(testDelta.FirstRef, Newest{}, short))
 	_, err := w.Finish()
@@ -40,7 +40,7 @@ func TestASamplesPageHasShapesOfItsOwnInADeltaBlockAlone(t *testing.T) {
 
 	b.Reset()
 	c := newTestWriter(&b)
-	c.samples.own = true
+	c.samples.place = shapesInPage
 	require.NoError(t, c.Series(9, wire.AppendLabel(nil, "a", "b"), short, nil))
 	_, err = c.Finish()
 	require.NoError(t, err)

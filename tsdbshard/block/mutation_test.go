@@ -159,7 +159,10 @@ func TestAReadErrorNamesPageAndOffset(t *testing.T) {
 func TestEveryFailedWriteIsReported(t *testing.T) {
 	m := newModel(t, 5, modelConfig{tenants: 2, series: 100, samples: 400, start: testStart})
 	for name, write := range map[string]func(w io.Writer) error{
-		"delta":     func(w io.Writer) error { _, err := m.writeDelta(NewDeltaWriter(w, testDelta)); return err },
+		"delta": func(w io.Writer) error {
+			_, err := m.writeDelta(NewDeltaWriterOf(StripesFormat, w, testDelta))
+			return err
+		},
 		"canonical": func(w io.Writer) error { _, err := m.writeCanonical(newTestWriter(w)); return err },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -39,7 +39,7 @@ const (
 	pageSamples        pageKind = 4
 	pageExemplars      pageKind = 5
 	pageMetadata       pageKind = 6
-	pageShapes         pageKind = 7  // canonical: timestamps that chunks share
+	pageShapes         pageKind = 7  // canonical, version 3: timestamps that chunks share
 	pageSeries         pageKind = 8  // canonical: labels and shapes of the series
 	pageNames          pageKind = 9  // canonical: label names of a tenant
 	pageValues         pageKind = 10 // canonical: values of the label names
@@ -49,12 +49,19 @@ const (
 	pageChunkSummaries pageKind = 14 // version 2: summaries of its chunks
 	pageLeaf           pageKind = 15 // version 2: entries of other pages
 	pageLifetimes      pageKind = 16 // from format 11 on: when each series has samples
-	pageKinds                   = 17
+	pageStripe         pageKind = 17 // version 3: in which samples page each series is
+	pageKinds                   = 18
 )
 
 // isListedIn reports whether entries of a version may have this kind.
 func (k pageKind) isListedIn(version uint8) bool {
-	return k >= pageHeader && k < pageDirectory || version >= version2 && (k == pageDaySummaries || k == pageChunkSummaries || k == pageLifetimes)
+	switch k { //nolint:exhaustive // the others are in all versions, or in none
+	case pageDaySummaries, pageChunkSummaries, pageLifetimes:
+		return version == version2
+	case pageStripe:
+		return version == version3
+	}
+	return k >= pageHeader && k < pageDirectory
 }
 
 // mayHaveLeaves reports whether leaves may list the pages of this kind. A canonical block has few
@@ -67,6 +74,7 @@ func (k pageKind) String() string {
 		pageExemplars: "exemplars", pageMetadata: "metadata", pageShapes: "shapes", pageSeries: "series",
 		pageNames: "names", pageValues: "values", pagePostings: "postings", pageDirectory: "directory",
 		pageDaySummaries: "day summaries", pageChunkSummaries: "chunk summaries", pageLeaf: "leaf", pageLifetimes: "lifetimes",
+		pageStripe: "stripe",
 	}
 	if int(k) < len(names) && names[k] != "" {
 		return names[k]

@@ -20,9 +20,12 @@ type currentPage struct {
 	buffered bool        // p aliases the buffer
 }
 
+// is reports whether it is the i-th page.
+func (c *currentPage) is(i int) bool { return c.p != nil && c.number == i }
+
 // samplesPage returns the i-th samples page.
 func (c *currentPage) samplesPage(f *file, cache *Cache, i int) (_ *samplesPage, err error) {
-	if c.p == nil || c.number != i {
+	if !c.is(i) {
 		c.number = i
 		if c.p, err = c.read(f, cache, i); err != nil {
 			c.p = nil
@@ -46,7 +49,7 @@ func (c *currentPage) read(f *file, cache *Cache, i int) (*samplesPage, error) {
 		return f.samplesPage(nil, i)
 	}
 	c.buffered, c.buffer.raw = true, slices.Grow(c.buffer.raw[:0], int(e.length))[:e.length]
-	return parsePage(f, e, i, c.buffer.raw, f.dir.header.kind.readSamplesPage)
+	return parsePage(f, e, i, c.buffer.raw, f.readSamplesPage)
 }
 
 // surrounds reports whether the page has rows before and after a number, and so all of its chunks.

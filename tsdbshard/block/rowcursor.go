@@ -19,14 +19,35 @@ type RowCursor struct {
 	chunks []chunk.Chunk
 
 	newestPages newestPages
-	samples     samplesCursor
-	// meet, unless nil, is called with each chunk and its page.
-	meet func(page int, c *chunk.Chunk)
+	samples     samplesWalk
+	meet        meetFunc
+}
+
+// samplesWalk walks the rows of samples by ref.
+type samplesWalk interface {
+	// next moves to the first row.
+	next() error
+	// at returns the ref of the current row, and whether there is one.
+	at() (uint32, bool)
+	// take appends chunks of the current row and moves on. The next row has the same ref if there are more.
+	take(dst []chunk.Chunk, meet meetFunc) ([]chunk.Chunk, error)
+}
+
+// meetFunc, unless nil, is called with each chunk and its page.
+type meetFunc func(page int, c *chunk.Chunk)
+
+func (meet meetFunc) each(page int, chunks []chunk.Chunk) {
+	for i := 0; meet != nil && i < len(chunks); i++ {
+		meet(page, &chunks[i])
+	}
 }
 
 // Rows returns a cursor before the first row.
 func (d *Delta) Rows() *RowCursor {
-	r := &RowCursor{d: d, newestPages: newestPages{d: d, page: -1}, samples: samplesCursor{f: d.file, page: -1}}
+	r := &RowCursor{d: d, newestPages: newestPages{d: d, page: -1}, samples: &samplesCursor{f: d.file, page: -1}}
+	if d.isStriped() {
+		r.samples = &stripeCursor{reader: stripeReader{f: d.file}, number: -1}
+	}
 	r.fail(r.newestPages.next())
 	r.fail(r.samples.next())
 	return r
@@ -41,15 +62,16 @@ func (r *RowCursor) fail(err error) {
 // Next moves to the next row and reports whether there is one.
 func (r *RowCursor) Next() bool {
 	r.newest, r.chunks = Newest{}, r.chunks[:0]
-	if r.err != nil || !r.newestPages.ok && !r.samples.ok {
+	next, more := r.samples.at()
+	if r.err != nil || !r.newestPages.ok && !more {
 		return false
 	}
 	ref := uint32(math.MaxUint32)
 	if r.newestPages.ok {
 		ref = r.newestPages.ref
 	}
-	if r.samples.ok {
-		ref = min(ref, r.samples.number())
+	if more {
+		ref = min(ref, next)
 	}
 	if r.err = r.d.checkRef(ref, -1); r.err != nil {
 		return false
@@ -59,13 +81,8 @@ func (r *RowCursor) Next() bool {
 		r.newest = r.newestPages.newest
 		r.fail(r.newestPages.next())
 	}
-	for r.samples.ok && r.samples.number() == ref {
-		from := len(r.chunks)
-		r.chunks = r.samples.p.appendChunks(r.chunks, r.samples.row, math.MinInt64, math.MaxInt64)
-		for i := from; r.meet != nil && i < len(r.chunks); i++ {
-			r.meet(r.samples.page, &r.chunks[i])
-		}
-		r.fail(r.samples.next())
+	for ; more && next == ref && r.err == nil; next, more = r.samples.at() {
+		r.chunks, r.err = r.samples.take(r.chunks, r.meet)
 	}
 	return r.err == nil
 }
@@ -131,7 +148,7 @@ func (n *newestPages) next() (err error) {
 	return nil
 }
 
-// samplesCursor walks the rows of a block's samples pages. A row that continues in the
+// samplesCursor walks the samples pages of a block without stripes. A row that continues in the
 // next page is returned once for each page.
 type samplesCursor struct {
 	f    *file
@@ -142,6 +159,20 @@ type samplesCursor struct {
 }
 
 func (s *samplesCursor) number() uint32 { return s.p.rows[s.row].number }
+
+func (s *samplesCursor) at() (uint32, bool) {
+	if !s.ok {
+		return 0, false
+	}
+	return s.number(), true
+}
+
+func (s *samplesCursor) take(dst []chunk.Chunk, meet meetFunc) ([]chunk.Chunk, error) {
+	from := len(dst)
+	dst = s.p.appendChunks(dst, s.row, math.MinInt64, math.MaxInt64)
+	meet.each(s.page, dst[from:])
+	return dst, s.next()
+}
 
 func (s *samplesCursor) next() error {
 	pages := s.f.dir.sections[pageSamples].pages

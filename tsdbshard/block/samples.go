@@ -14,18 +14,27 @@ import (
 // A samples page has rows of chunks in ascending order of number (ref or series). Its
 // body has the number of rows, the page's own shapes, the head of each row, and then
 // the columns of all chunks in order (docs/format/block.md). In canonical blocks the
-// shapes are in series and shapes pages, and heads do not refer to any.
+// shapes are in series and shapes pages, and heads do not refer to any. In a stripe, they refer to its shapes.
 
 // samplesTarget is the size at which a samples page is closed; DESIGN.md has
 // the measurements.
 const samplesTarget = 32 << 10
 
+// shapesPlace is where the shapes of a samples page are.
+type shapesPlace uint8
+
+const (
+	shapesInSeries shapesPlace = iota // canonical blocks: the series pages list them
+	shapesInPage                      // delta blocks of version 1
+	shapesInStripe                    // delta blocks of version 3
+)
+
 // samplesWriter writes rows into pages.
 type samplesWriter struct {
-	f *fileWriter
-	// own is true if pages have shapes of their own.
-	own    bool
+	f      *fileWriter
+	place  shapesPlace
 	shapes shapeTable
+	used   uint32 // the shapes of the stripe that the page refers to are below it
 	heads  []byte
 	data   []byte
 	body   []byte // scratch
@@ -36,42 +45,59 @@ type samplesWriter struct {
 // add adds a row with at least one chunk. Its number must be greater than all before. A
 // row that is larger than a page continues in the next pages.
 func (w *samplesWriter) add(number uint32, chunks []chunk.Chunk) {
-	size := 0
+	if w.entry.rows > 0 && w.size()+columnBytes(chunks) > samplesTarget {
+		w.flush()
+	}
+	if w.entry.rows == 0 {
+		w.begin(number, false)
+	}
+	for {
+		n := chunksOfPage(chunks)
+		w.addRow(number, chunks[:n], nil)
+		if chunks = chunks[n:]; len(chunks) == 0 {
+			return
+		}
+		w.flush()
+		w.begin(number, true)
+	}
+}
+
+// columnBytes returns what the columns of chunks take in a page.
+func columnBytes(chunks []chunk.Chunk) (size int) {
 	for i := range chunks {
 		size += len(chunks[i].Starts) + len(chunks[i].Values)
 	}
-	if w.entry.rows > 0 && w.size()+size > samplesTarget {
-		w.flush()
+	return size
+}
+
+// chunksOfPage returns how many of the first chunks of a row go into one page.
+func chunksOfPage(chunks []chunk.Chunk) (n int) {
+	for size := 0; n < len(chunks) && size < samplesTarget; n++ {
+		size += len(chunks[n].Starts) + len(chunks[n].Values)
 	}
-	if size <= samplesTarget {
-		w.addRow(number, chunks, false)
-		return
-	}
-	for i := 0; i < len(chunks); {
-		from := i
-		for size = 0; i < len(chunks) && (i == from || size < samplesTarget); i++ {
-			size += len(chunks[i].Starts) + len(chunks[i].Values)
-		}
-		w.addRow(number, chunks[from:i], from > 0)
-		if i < len(chunks) {
-			w.flush()
-		}
-	}
+	return n
 }
 
 func (w *samplesWriter) size() int { return len(w.shapes.encoded) + len(w.heads) + len(w.data) }
 
-func (w *samplesWriter) addRow(number uint32, chunks []chunk.Chunk, continued bool) {
-	if w.entry.rows == 0 {
-		w.entry = pageEntry{kind: pageSamples, first: uint64(number), continued: continued, mint: math.MaxInt64, maxt: math.MinInt64}
-		w.last = number
-	}
+// begin starts a page. first is the number of its first row, or the first ref of its stripe.
+func (w *samplesWriter) begin(first uint32, continued bool) {
+	w.entry = pageEntry{kind: pageSamples, first: uint64(first), continued: continued, mint: math.MaxInt64, maxt: math.MinInt64}
+	w.last = first
+}
+
+// addRow adds chunks to the page. In a stripe, shapes are the numbers of theirs.
+func (w *samplesWriter) addRow(number uint32, chunks []chunk.Chunk, shapes []uint32) {
 	w.heads = binary.AppendUvarint(w.heads, uint64(number-w.last))
 	w.heads = binary.AppendUvarint(w.heads, uint64(len(chunks)))
 	for i := range chunks {
 		c := &chunks[i]
-		if w.own {
+		switch w.place {
+		case shapesInPage:
 			w.heads = binary.AppendUvarint(w.heads, w.shapes.number(c))
+		case shapesInStripe:
+			w.heads, w.used = binary.AppendUvarint(w.heads, uint64(shapes[i])), max(w.used, shapes[i]+1)
+		case shapesInSeries:
 		}
 		values := uint64(len(c.Values)) << 1
 		if len(c.Starts) > 0 {
@@ -94,16 +120,16 @@ func (w *samplesWriter) flush() {
 	}
 	b := binary.AppendUvarint(w.body[:0], w.entry.first)
 	b = binary.AppendUvarint(b, uint64(w.entry.rows))
-	b = binary.AppendUvarint(b, w.shapes.n)
+	b = binary.AppendUvarint(b, max(w.shapes.n, uint64(w.used)))
 	b = binary.AppendUvarint(b, uint64(len(w.shapes.encoded)))
 	b = binary.AppendUvarint(b, uint64(len(w.heads)))
 	b = append(append(append(b, w.shapes.encoded...), w.heads...), w.data...)
 	w.body = b
 	// Delta blocks live only for hours and are read row by row. Each read of a row
 	// would have to decompress the page.
-	w.f.writePage(w.entry, b, !w.own && worthCompressing(b))
+	w.f.writePage(w.entry, b, w.place == shapesInSeries && worthCompressing(b))
 	w.shapes.forget()
-	w.heads, w.data, w.entry = w.heads[:0], w.data[:0], pageEntry{}
+	w.heads, w.data, w.entry, w.used = w.heads[:0], w.data[:0], pageEntry{}, 0
 }
 
 // worthCompressing estimates, without compressing it, whether compression could save a
@@ -141,10 +167,24 @@ func readSamplesParts(body []byte) (p samplesParts, err error) {
 	table, heads := c.Uvarint(), c.Uvarint()
 	p.table, p.heads = c.Take(table), c.Take(heads)
 	p.data = c.B
-	if c.Bad || p.rows == 0 || uint64(p.rows) > heads/2 || uint64(p.shapes) > table/leastShapeBytes {
+	if c.Bad || p.rows == 0 || uint64(p.rows) > heads/2 {
 		return p, fmt.Errorf("%w: bad parts", ErrDamaged)
 	}
+	if p.place() == shapesInPage && uint64(p.shapes) > table/leastShapeBytes {
+		return p, fmt.Errorf("%w: %d shapes in %d bytes", ErrDamaged, p.shapes, table)
+	}
 	return p, nil
+}
+
+// place returns where the page's shapes are.
+func (p *samplesParts) place() shapesPlace {
+	switch {
+	case p.shapes == 0:
+		return shapesInSeries
+	case len(p.table) == 0:
+		return shapesInStripe
+	}
+	return shapesInPage
 }
 
 // headWalk walks the heads of a samples page. After an error it stays invalid and
@@ -152,12 +192,14 @@ func readSamplesParts(body []byte) (p samplesParts, err error) {
 // the garbage collector.
 type headWalk struct {
 	heads  []byte
-	own    uint32 // number of shapes in the page; if 0, heads refer to none
+	own    uint32 // number of shapes that heads may refer to; if 0, they refer to none
 	length int    // of the page's data
 	at     int    // in heads
 	data   int    // start of the next chunk's columns
 	number uint64 // of the last row
 	bad    bool
+	// striped allows the first row a distance from the page's first number.
+	striped bool
 }
 
 func (w *headWalk) uvarint() uint64 {
@@ -179,7 +221,11 @@ func (w *headWalk) row(first bool) (chunks int) {
 	delta := w.uvarint()
 	w.number += delta
 	n := w.uvarint()
-	if w.number > math.MaxUint32 || (delta == 0) != first || n == 0 || n > uint64(len(w.heads)-w.at) {
+	ordered := delta > 0
+	if first {
+		ordered = delta == 0 || w.striped
+	}
+	if !ordered || delta > math.MaxUint32 || w.number > math.MaxUint32 || n == 0 || n > uint64(len(w.heads)-w.at) {
 		w.bad = true
 		return 0
 	}
@@ -214,7 +260,7 @@ func (w *headWalk) chunk() (shape uint32, from, middle, to int) {
 }
 
 func (p *samplesParts) walk() headWalk {
-	return headWalk{heads: p.heads, own: p.shapes, length: len(p.data), number: uint64(p.first)}
+	return headWalk{heads: p.heads, own: p.shapes, length: len(p.data), number: uint64(p.first), striped: p.place() == shapesInStripe}
 }
 
 // samplesPage is a parsed samples page.
@@ -265,6 +311,9 @@ func readSamplesPage(body []byte) (*samplesPage, error) {
 }
 
 func (p *samplesParts) readShapes() ([]shape, error) {
+	if p.place() == shapesInStripe {
+		return nil, nil
+	}
 	c := cursor.Cursor{B: p.table}
 	shapes := readShapes(&c, int(p.shapes))
 	return shapes, c.Finish(ErrDamaged, "shapes of a samples page")
@@ -272,10 +321,15 @@ func (p *samplesParts) readShapes() ([]shape, error) {
 
 // find returns the position of a row in the page.
 func (p *samplesPage) find(number uint32) (int, bool) {
-	if i := int(number - p.first); uint(i) < uint(len(p.rows)) && p.rows[i].number == number { // most pages have no gaps
+	if i := int(number - p.first); p.hasAt(i, number) { // most pages outside stripes have no gaps
 		return i, true
 	}
 	return slices.BinarySearchFunc(p.rows, number, func(r samplesRow, n uint32) int { return cmp.Compare(r.number, n) })
+}
+
+// hasAt reports whether the row at a position has a number.
+func (p *samplesPage) hasAt(i int, number uint32) bool {
+	return uint(i) < uint(len(p.rows)) && p.rows[i].number == number
 }
 
 // walkRow returns a walk over the chunks of a row and their number.
@@ -321,29 +375,39 @@ func (p *samplesParts) columns(from, middle, to int) (starts, values []byte) {
 
 // samplesPage returns the i-th samples page.
 func (f *file) samplesPage(c *Cache, i int) (*samplesPage, error) {
-	return load(f, c, pageSamples, i, f.dir.header.kind.readSamplesPage)
+	return load(f, c, pageSamples, i, f.readSamplesPage)
 }
 
-// readSamplesPage reads a samples page of a block of this kind.
-func (k kind) readSamplesPage(body []byte) (*samplesPage, error) {
+// readSamplesPage reads a samples page of this block.
+func (f *file) readSamplesPage(body []byte) (*samplesPage, error) {
 	p, err := readSamplesPage(body)
 	if err != nil {
 		return nil, err
 	}
-	return p, k.checkShapes(&p.samplesParts)
+	return p, p.checkPlace(f.shapesPlace())
 }
 
-// checkShapes checks that a samples page has shapes of its own if and only if the block is a delta
-// block.
-func (k kind) checkShapes(p *samplesParts) error {
-	if (p.shapes > 0) != (k == kindDelta) {
-		return fmt.Errorf("%w: %d shapes in a page of a %v block", ErrDamaged, p.shapes, k)
+// shapesPlace returns where the shapes of the block's samples pages are.
+func (f *file) shapesPlace() shapesPlace {
+	switch {
+	case f.dir.header.kind == kindCanonical:
+		return shapesInSeries
+	case f.isStriped():
+		return shapesInStripe
+	}
+	return shapesInPage
+}
+
+// checkPlace checks that the shapes of a page are where its block has them.
+func (p *samplesParts) checkPlace(want shapesPlace) error {
+	if p.place() != want {
+		return fmt.Errorf("%w: %d shapes of %d bytes do not suit the kind and version of the block", ErrDamaged, p.shapes, len(p.table))
 	}
 	return nil
 }
 
-// appendRow appends the chunks of a number in the i-th samples page of a delta block that
-// overlap [mint, maxt].
+// appendRow appends the chunks of a number in the i-th samples page of a delta block without
+// stripes that overlap [mint, maxt].
 func (f *file) appendRow(dst []chunk.Chunk, c *Cache, i int, number uint32, mint, maxt int64) ([]chunk.Chunk, error) {
 	if c != nil {
 		p, err := f.samplesPage(c, i)
@@ -369,7 +433,7 @@ func (f *file) appendRow(dst []chunk.Chunk, c *Cache, i int, number uint32, mint
 	}
 	from := len(dst)
 	p, err := readSamplesParts(body)
-	if err = cmp.Or(err, e.check(p.span()), kindDelta.checkShapes(&p)); err == nil {
+	if err = cmp.Or(err, e.check(p.span()), p.checkPlace(shapesInPage)); err == nil {
 		dst, err = p.appendFound(dst, number, mint, maxt)
 	}
 	if err != nil {
@@ -407,13 +471,16 @@ func (p *samplesParts) appendFound(dst []chunk.Chunk, number uint32, mint, maxt 
 
 // own copies the columns of chunks into one new array. A query may hold chunks of many
 // pages, and only a few hundred bytes of each.
-func own(chunks []chunk.Chunk) {
-	size := 0
+func own(chunks []chunk.Chunk) { ownColumns(chunks, true) }
+
+// ownColumns is own, and copies the timestamps only if times is set.
+func ownColumns(chunks []chunk.Chunk, times bool) {
 	if len(chunks) == 0 {
 		return
 	}
-	for i := range chunks {
-		size += len(chunks[i].Times) + len(chunks[i].Starts) + len(chunks[i].Values)
+	size := columnBytes(chunks)
+	for i := 0; times && i < len(chunks); i++ {
+		size += len(chunks[i].Times)
 	}
 	array := make([]byte, 0, size)
 	keep := func(b []byte) []byte {
@@ -426,6 +493,9 @@ func own(chunks []chunk.Chunk) {
 	}
 	for i := range chunks {
 		c := &chunks[i]
-		c.Times, c.Starts, c.Values = keep(c.Times), keep(c.Starts), keep(c.Values)
+		if times {
+			c.Times = keep(c.Times)
+		}
+		c.Starts, c.Values = keep(c.Starts), keep(c.Values)
 	}
 }

@@ -156,11 +156,15 @@ func (w *shapesWriter) flush() {
 	if rows == 0 {
 		return
 	}
-	w.body = binary.AppendUvarint(w.body[:0], w.first)
-	w.body = binary.AppendUvarint(w.body, rows)
-	w.body = append(w.body, w.table.encoded...)
-	w.f.writePage(pageEntry{kind: pageShapes, first: w.first, rows: uint32(rows)}, w.body, true)
+	e := pageEntry{kind: pageShapes, first: w.first, rows: uint32(rows)}
+	w.body = appendShapesPage(w.body[:0], &e, w.table.encoded)
+	w.f.writePage(e, w.body, true)
 	w.first, w.table.encoded, w.table.mint = w.table.n, w.table.encoded[:0], 0
+}
+
+// appendShapesPage appends the body of the page that an entry describes.
+func appendShapesPage(dst []byte, e *pageEntry, encoded []byte) []byte {
+	return append(binary.AppendUvarint(binary.AppendUvarint(dst, e.first), uint64(e.rows)), encoded...)
 }
 
 // shapesPage is a parsed page of shapes.

@@ -5,6 +5,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // The sizes of all series add up to that of their file. A samples page belongs to its rows. The other
@@ -64,24 +65,75 @@ func (d *Delta) Sizer(series uint32) (cardinality.Sizer, error) {
 	if err != nil {
 		return nil, err
 	}
-	pages, current, rest := d.dir.sections[pageSamples].pages, currentPage{buffer: new(PageBuffer)}, bytes.overhead(&d.dir.summary, series)
-	return func(run selection.Run) (size cardinality.Size, _ error) {
-		for i := firstWith(pages, uint64(run.Start)); i < len(pages) && pages[i].first < uint64(run.End); i++ {
-			p, err := current.samplesPage(d.file, d.cache, i)
-			if err != nil {
-				return size, err
-			}
-			size.Bytes += float64(pages[i].length) * p.share(run)
-			for row, _ := p.find(run.Start); row < len(p.rows) && p.rows[row].number < run.End; row++ {
-				heads, chunks := p.walkRow(row)
-				for range chunks {
-					n, _, _, _ := heads.chunk()
-					size.Samples += uint64(p.shapes[n].rows)
-				}
-			}
+	s := &deltaSizer{rows: stripeReader{f: d.file}, pages: make(map[int]*samplesPage), rest: bytes.overhead(&d.dir.summary, series)}
+	return s.size, nil
+}
+
+// deltaSizer measures the series of a delta block.
+type deltaSizer struct {
+	rows stripeReader
+	// pages were read since the sizer came to a stripe. Without stripes, it is only the last one.
+	pages  map[int]*samplesPage
+	stripe *stripe
+	rest   overhead
+	chunks []chunk.Chunk // scratch
+}
+
+func (s *deltaSizer) size(run selection.Run) (size cardinality.Size, err error) {
+	if s.rows.f.isStriped() {
+		for ref := run.Start; ref < run.End && err == nil; ref++ {
+			err = s.addStriped(&size, ref)
 		}
-		return rest.addTo(size, run), nil
-	}, nil
+		return s.rest.addTo(size, run), err
+	}
+	pages := s.rows.f.dir.sections[pageSamples].pages
+	for i := firstWith(pages, uint64(run.Start)); i < len(pages) && pages[i].first < uint64(run.End) && err == nil; i++ {
+		if s.pages[i] == nil {
+			clear(s.pages)
+		}
+		err = s.add(&size, i, run)
+	}
+	return s.rest.addTo(size, run), err
+}
+
+// addStriped adds the row of a series in a block with stripes.
+func (s *deltaSizer) addStriped(size *cardinality.Size, ref uint32) error {
+	place, err := s.rows.placeOf(ref)
+	if place == 0 {
+		return err
+	}
+	if s.stripe != s.rows.stripe {
+		s.stripe = s.rows.stripe
+		clear(s.pages)
+	}
+	for i, end := s.stripe.pagesAt(place); i < end && err == nil; i++ {
+		err = s.add(size, i, selection.Run{Start: ref, End: ref + 1})
+		if i+1 < end {
+			delete(s.pages, i) // a long row may have any number of pages
+		}
+	}
+	return err
+}
+
+// add adds the rows of some series in the i-th samples page.
+func (s *deltaSizer) add(size *cardinality.Size, i int, run selection.Run) (err error) {
+	f, p := s.rows.f, s.pages[i]
+	if p == nil {
+		if p, err = f.samplesPage(nil, i); err != nil {
+			return err
+		}
+		s.pages[i] = p
+	}
+	size.Bytes += float64(f.dir.sections[pageSamples].pages[i].length) * p.share(run)
+	for row, _ := p.find(run.Start); row < len(p.rows) && p.rows[row].number < run.End; row++ {
+		if s.chunks, err = s.rows.appendAnyRow(s.chunks[:0], p, i, row); err != nil {
+			return err
+		}
+		for k := range s.chunks {
+			size.Samples += uint64(s.chunks[k].Rows)
+		}
+	}
+	return nil
 }
 
 // maxPagesRead is up to how many samples pages a local canonical block is small: most of its metrics

@@ -48,20 +48,22 @@ func TestTheSizesOfAllSeriesAddUpToTheirFile(t *testing.T) {
 		require.InEpsilon(t, len(data), total.Bytes, 0.01)
 	}
 
-	data, summary = m.delta(t)
-	d, err := OpenDelta(fileOf(data), testDelta)
-	require.NoError(t, err)
-	series := testDelta.FirstRef + summary.Series
-	sizeOf, err := d.Sizer(series)
-	require.NoError(t, err)
-	var total cardinality.Size
-	for ref := range series {
-		size, err := sizeOf(selection.Run{Start: ref, End: ref + 1})
+	for _, format := range deltaFormats {
+		data, summary = m.deltaOf(t, format)
+		d, err := OpenDelta(fileOf(data), testDelta)
 		require.NoError(t, err)
-		total.Add(size)
+		series := testDelta.FirstRef + summary.Series
+		sizeOf, err := d.Sizer(series)
+		require.NoError(t, err)
+		var total cardinality.Size
+		for ref := range series {
+			size, err := sizeOf(selection.Run{Start: ref, End: ref + 1})
+			require.NoError(t, err)
+			total.Add(size)
+		}
+		require.Equal(t, summary.Samples, total.Samples)
+		require.InDelta(t, len(data), total.Bytes, 1)
 	}
-	require.Equal(t, summary.Samples, total.Samples)
-	require.InDelta(t, len(data), total.Bytes, 1)
 }
 
 // alternatingMetrics returns a canonical block whose even metrics are constant. The others are noise.

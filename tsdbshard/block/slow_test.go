@@ -65,13 +65,15 @@ func digestDelta(data []byte) (uint64, error) {
 func TestDamageIsFoundAndNeverRead(t *testing.T) {
 	m := newModel(t, 3, modelConfig{tenants: 3, series: 60, samples: 300, start: testStart})
 	delta, _ := m.delta(t)
+	plain, _ := m.deltaOf(t, deltaFormats[0])
 	canonical, _ := m.canonical(t)
 	for name, tc := range map[string]struct {
 		data   []byte
 		digest func([]byte) (uint64, error)
 	}{
-		"delta":     {delta, digestDelta},
-		"canonical": {canonical, func(b []byte) (uint64, error) { return digestCanonical(t.Context(), b) }},
+		"delta":                 {delta, digestDelta},
+		"delta without stripes": {plain, digestDelta},
+		"canonical":             {canonical, func(b []byte) (uint64, error) { return digestCanonical(t.Context(), b) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want, err := tc.digest(tc.data)

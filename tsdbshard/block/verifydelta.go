@@ -48,5 +48,10 @@ func (v *verifier) deltaRows(d *Delta) error {
 	if err := rows.Err(); err != nil {
 		return err
 	}
+	if striped, is := rows.samples.(*stripeCursor); is {
+		if err := v.rows(pageShapes, striped.shapes()); err != nil {
+			return err
+		}
+	}
 	return v.samplesTimes()
 }

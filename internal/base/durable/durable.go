@@ -131,14 +131,6 @@ func (d Disk) RemoveTemporary(dir string) error {
 	return nil
 }
 
-// CreateTemporary creates a file that is never published, and returns its path, which begins with
-// prefix. The caller removes it. After a crash, RemoveTemporary does.
-func (d Disk) CreateTemporary(prefix string) (_ File, path string, err error) {
-	path = prefix + tempSuffix
-	f, err := d.fs().Create(path)
-	return f, path, err
-}
-
 // Open opens a file for reading.
 func (d Disk) Open(path string) (File, error) { return d.fs().Open(path) }
 

@@ -129,7 +129,7 @@ func (s *Meter) Spares(bytes int64) bool {
 	return s.limits.level(s.free.Load()-s.claimed.Load()-bytes, metasvc.SpaceAmple) == metasvc.SpaceAmple
 }
 
-// Claim keeps temporary files and merges from taking so many bytes.
+// Claim keeps merges from taking so many bytes.
 func (s *Meter) Claim(bytes int64) (release func()) {
 	s.claimed.Add(bytes)
 	return func() { s.claimed.Add(-bytes) }

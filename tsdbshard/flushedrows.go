@@ -1,0 +1,201 @@
+package tsdbshard
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/tsdbshard/chunk"
+)
+
+const (
+	// A batch of flushedRows aims at a batchShare of the blocks, within these bytes.
+	minBatchBytes, maxBatchBytes, batchShare = 8 << 20, 64 << 20, 128
+	// batchRowBytes is about the memory of a series or a record in a batch, without chunks.
+	batchRowBytes = 32
+	// batchExemplarBytes is about that of an exemplar with a trace ID.
+	batchExemplarBytes = 96
+)
+
+var errBatchFull = errors.New("the batch is larger than expected")
+
+// flushedRows reads what the blocks of a view have of many series, in any order. It copies the chunks
+// of the next few MiB of series at once, in the order of the files. Those of one metric lie together
+// there, so a walk by labels reads most pages once.
+type flushedRows struct {
+	view  *View
+	g     *gatherer
+	yield func() error
+	// order are the series that are not in a batch yet. The next batch tries so many of them.
+	order []uint32
+	count int
+	limit int // of the bytes of a batch
+
+	series  []batchSeries // in the wanted order
+	next    int
+	records []batchRecord // the first is unused
+	data    []byte
+	// exemplars are those of all series of the batch, by ref.
+	exemplars []exemplarRow
+	// Scratch space.
+	sorted []uint64
+	refs   []uint32
+}
+
+// batchSeries is a series of a batch.
+type batchSeries struct {
+	first, last uint32 // the numbers of its records, or 0
+	from, to    uint32 // in exemplars
+}
+
+// batchRecord is some chunks of a series in one block. Those of a series are linked in log order.
+type batchRecord struct {
+	at         int // in data
+	next, file uint32
+}
+
+// flushedRows returns a reader of the series in an order.
+func (v *View) flushedRows(order []uint32, g *gatherer, yield func() error) *flushedRows {
+	total := int(bytesOf(v.files))
+	limit := cmp.Or(v.shard.cfg.batchBytes, min(max(total/batchShare, minBatchBytes), maxBatchBytes))
+	each := batchRowBytes + total/max(int(v.next), 1)
+	return &flushedRows{view: v, g: g, yield: yield, order: order, limit: limit, count: max(limit/each/2, 1)}
+}
+
+// appendNext appends the samples and exemplars of the next series, without those that its tombstones
+// delete. Their bytes are valid until the next call.
+func (r *flushedRows) appendNext(parts []part, exemplars []exemplarRow, gone tombstoneList) (_ []part, _ []exemplarRow, err error) {
+	if r.next == len(r.series) {
+		if err := r.readBatch(); err != nil {
+			return nil, nil, err
+		}
+	}
+	s := &r.series[r.next]
+	r.next++
+	for n := s.first; n != 0 && err == nil; n = r.records[n].next {
+		record, from := &r.records[n], len(parts)
+		if parts = appendCopiedParts(parts, r.data[record.at:]); len(gone) > 0 {
+			parts, err = r.g.mask(parts, from, gone.after(r.view.files[record.file].entry.hi).intervals())
+		}
+	}
+	return parts, append(exemplars, r.exemplars[s.from:s.to]...), err
+}
+
+// readBatch reads the next series. How many fit is known only afterwards, so it guesses from the last batch.
+func (r *flushedRows) readBatch() error {
+	for {
+		r.count = min(r.count, len(r.order))
+		err := r.read(r.order[:r.count])
+		if errors.Is(err, errBatchFull) {
+			r.count = max(r.count/4, 1)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		r.order = r.order[r.count:]
+		r.count = max(min(r.count*r.limit/r.bytes(), 2*r.count), 1)
+		return nil
+	}
+}
+
+func (r *flushedRows) bytes() int {
+	return len(r.data) + batchRowBytes*(len(r.series)+len(r.records)) + batchExemplarBytes*len(r.exemplars)
+}
+
+// goOn returns an error to stop reading a batch.
+func (r *flushedRows) goOn() error {
+	if len(r.series) > 1 && r.bytes() > 2*r.limit {
+		return errBatchFull
+	}
+	return r.yield()
+}
+
+// read makes some series the batch. If they are several and take twice the limit, it returns errBatchFull.
+func (r *flushedRows) read(batch []uint32) error {
+	r.series, r.next = append(r.series[:0], make([]batchSeries, len(batch))...), 0
+	r.records, r.data, r.exemplars = append(r.records[:0], batchRecord{}), r.data[:0], r.exemplars[:0]
+	if len(r.view.files) == 0 {
+		return nil
+	}
+	r.sorted, r.refs = r.sorted[:0], r.refs[:0]
+	for i, ref := range batch {
+		r.sorted = append(r.sorted, uint64(ref)<<32|uint64(i))
+	}
+	slices.Sort(r.sorted)
+	for _, both := range r.sorted {
+		r.refs = append(r.refs, uint32(both>>32))
+	}
+	for n, f := range r.view.files {
+		var stop error
+		err := f.delta.EachRow(r.refs, func(at int, chunks []chunk.Chunk) error {
+			r.add(&r.series[uint32(r.sorted[at])], n, chunks)
+			stop = r.goOn()
+			return stop
+		})
+		if stop != nil {
+			return stop
+		}
+		if err != nil {
+			return f.read(err)
+		}
+	}
+	return r.readExemplars()
+}
+
+// readExemplars reads by ref too, so the page cache needs only one page of each block.
+func (r *flushedRows) readExemplars() (err error) {
+	v := r.view
+	if !slices.ContainsFunc(v.files, func(f *blockFile) bool { return f.delta.Summary().Exemplars > 0 }) {
+		return nil
+	}
+	for at, ref := range r.refs {
+		s := &r.series[uint32(r.sorted[at])]
+		s.from = uint32(len(r.exemplars))
+		if r.exemplars, err = v.appendFlushedExemplars(r.exemplars, ref, v.tombstones.of(ref)); err != nil {
+			return err
+		}
+		s.to = uint32(len(r.exemplars))
+		for i := s.from; i < s.to; i++ {
+			r.exemplars[i].labels = slices.Clone(r.exemplars[i].labels) // or they would keep their page
+		}
+		if err := r.goOn(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add copies chunks of a series in a file.
+func (r *flushedRows) add(s *batchSeries, file int, chunks []chunk.Chunk) {
+	n := uint32(len(r.records))
+	r.records = append(r.records, batchRecord{at: len(r.data), file: uint32(file)})
+	if s.first == 0 {
+		s.first = n
+	} else {
+		r.records[s.last].next = n
+	}
+	s.last = n
+	b := binary.AppendUvarint(r.data, uint64(len(chunks)))
+	for i := range chunks {
+		c := &chunks[i]
+		b = binary.AppendUvarint(append(b, byte(c.Kind)), uint64(c.Rows))
+		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(c.MinTime)), uint64(c.MaxTime))
+		b = cursor.AppendBytes(cursor.AppendBytes(cursor.AppendBytes(b, c.Times), c.Starts), c.Values)
+	}
+	r.data = b
+}
+
+// appendCopiedParts appends the chunks that add has copied to the start of b. They alias it.
+func appendCopiedParts(parts []part, b []byte) []part {
+	c := cursor.Cursor{B: b}
+	for range c.Uvarint() {
+		parts = append(parts, part{})
+		p := &parts[len(parts)-1]
+		p.Kind, p.Rows, p.MinTime, p.MaxTime = chunk.Kind(c.U8()), int(c.Uvarint()), int64(c.U64()), int64(c.U64())
+		p.Times, p.Starts, p.Values = c.Bytes(), c.Bytes(), c.Bytes()
+	}
+	return parts
+}
