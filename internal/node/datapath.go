@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/remoteread"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/cluster/writer"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -49,7 +50,7 @@ func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 }
 
 // register registers the handlers for the requests of other nodes.
-func (d *dataPath) register(h router.Handlers) {
+func (d *dataPath) register(h nodeproto.Handlers) {
 	d.router.Register(h)
 	d.Writer.Register(h)
 	d.Reader.Register(h)

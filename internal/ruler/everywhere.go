@@ -13,7 +13,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/rules"
@@ -27,23 +26,14 @@ import (
 	"github.com/quorate/quorate/promql"
 )
 
-// Peers are the other nodes.
-type Peers interface {
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-}
-
-const (
-	methodRules = "rules.list"
-	// askTimeout bounds how long an answer waits for other nodes.
-	askTimeout = 5 * time.Second
-)
+// askTimeout bounds how long an answer waits for other nodes.
+const askTimeout = 5 * time.Second
 
 // Everywhere serves /rules and /alerts of Prometheus' API for the whole cluster. Own serves
 // them for the groups that this node evaluates.
 type Everywhere struct {
 	Ruler   *Ruler
-	Peers   Peers
+	Peers   nodeproto.Port
 	Tenancy tenancy.Config
 	// Own serves this node's own API, for a path below its prefix.
 	Own http.HandlerFunc
@@ -51,10 +41,10 @@ type Everywhere struct {
 
 // Register registers the handler for requests of other nodes.
 func (e *Everywhere) Register() {
-	e.Peers.Handle(methodRules, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.RulesRequest) (*nodeproto.RulesResponse, error) {
+	nodeproto.MethodRulesList.Handle(e.Peers, func(ctx context.Context, _ quorate.NodeID, r *nodeproto.RulesRequest) (*nodeproto.RulesResponse, error) {
 		response, _, err := e.own(ctx, r, "")
 		return response, err
-	}))
+	})
 }
 
 // own asks this node's own API. It returns the response's header, too, by which a browser
@@ -175,19 +165,16 @@ func (e *Everywhere) elsewhere(r *http.Request) map[quorate.NodeID][]*metasvc.Ru
 // are listed without their state: a warning says so too, but Grafana drops warnings.
 func (e *Everywhere) gather(ctx context.Context, request *nodeproto.RulesRequest, elsewhere map[quorate.NodeID][]*metasvc.RuleGroup) *answer {
 	nodes := append(slices.Collect(maps.Keys(elsewhere)), e.Ruler.config.Self)
-	answers, errs := make([]answer, len(nodes)), make([]error, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
-		asking.Go(func() { answers[i], errs[i] = e.ask(ctx, node, request) })
-	}
-	asking.Wait()
+	answers, failed := nodeproto.AskEach(ctx, askTimeout, nodes, func(ctx context.Context, node quorate.NodeID) (answer, error) {
+		return e.ask(ctx, node, request)
+	})
 	all, abandoned := &answer{Status: "success"}, e.Ruler.abandoned()
 	var stateless Groups
-	for i, node := range nodes {
-		why := errs[i]
+	for _, node := range nodes {
+		why := failed[node]
 		switch {
 		case why == nil:
-			all.add(answers[i])
+			all.add(answers[node])
 			continue
 		case node == quorate.NodeID{}:
 			all.Warnings = append(all.Warnings, fmt.Sprintf("%s no node now; one will take over within seconds", counttext.Of(len(elsewhere[node]), "rule group has", "rule groups have")))
@@ -215,14 +202,14 @@ func (e *Everywhere) gather(ctx context.Context, request *nodeproto.RulesRequest
 func (e *Everywhere) ask(ctx context.Context, node quorate.NodeID, request *nodeproto.RulesRequest) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	response := new(nodeproto.RulesResponse)
+	var response *nodeproto.RulesResponse
 	switch node {
 	case quorate.NodeID{}:
 		err = errNoNode
 	case e.Ruler.config.Self:
 		response, _, err = e.own(ctx, request, "")
 	default:
-		err = nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return e.Peers.Call(ctx, node, methodRules, b) })
+		response, err = nodeproto.MethodRulesList.Call(ctx, e.Peers, node, request)
 	}
 	if err != nil {
 		return a, err

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
 	"github.com/quorate/quorate/promql"
@@ -56,7 +57,7 @@ func TestPagesOfAllNodesHaveEachGroupOnce(t *testing.T) {
 }
 
 // silentPeers are nodes that do not answer.
-type silentPeers struct{ Peers }
+type silentPeers struct{ nodeproto.Port }
 
 func (silentPeers) Call(context.Context, quorate.NodeID, string, []byte) ([]byte, error) {
 	return nil, errors.New("connection refused")

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ruler/notify"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
@@ -41,7 +42,7 @@ type Config struct {
 	Metadata Metadata
 	// Self is this node.
 	Self  quorate.NodeID
-	Peers Peers
+	Peers nodeproto.Port
 	// Pending returns the time from which on samples of a tenant may be under way, or zero if none are.
 	Pending func(tenant quorate.TenantID) time.Time
 	// Outage returns the last time in which no node was ready, or zeros.

@@ -3,7 +3,6 @@ package ruler
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -18,13 +17,9 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-const (
-	// methodRecorded asks a node for evaluation.recorded of a group.
-	methodRecorded = "rules.recorded"
-	// maxSourceInterval is the longest interval of a group that others wait for. After a restart, a group
-	// rests for up to one interval.
-	maxSourceInterval = 5 * time.Minute
-)
+// maxSourceInterval is the longest interval of a group that others wait for. After a restart, a group
+// rests for up to one interval.
+const maxSourceInterval = 5 * time.Minute
 
 // source is another group whose results a group reads.
 type source struct {
@@ -90,10 +85,8 @@ func (r *Ruler) askRecorded(ctx context.Context, id metasvc.RuleGroupID) time.Ti
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	var answer wrapperspb.Int64Value
-	call := func(b []byte) ([]byte, error) { return r.config.Peers.Call(ctx, node, methodRecorded, b) }
-	err := nodeproto.Call(wrapperspb.UInt64(uint64(id)), &answer, call)
-	if errors.As(err, new(interface{ NoHandler() bool })) {
+	answer, err := nodeproto.MethodRulesRecorded.Call(ctx, r.config.Peers, node, wrapperspb.UInt64(uint64(id)))
+	if nodeproto.LacksMethod(err) {
 		return time.Now() // a node of 0.5.0 fills in nothing
 	}
 	if err != nil {
@@ -103,9 +96,9 @@ func (r *Ruler) askRecorded(ctx context.Context, id metasvc.RuleGroupID) time.Ti
 }
 
 func (r *Ruler) handleRecorded() {
-	r.config.Peers.Handle(methodRecorded, nodeproto.Answer(func(_ context.Context, _ quorate.NodeID, id *wrapperspb.UInt64Value) (*wrapperspb.Int64Value, error) {
+	nodeproto.MethodRulesRecorded.Handle(r.config.Peers, func(_ context.Context, _ quorate.NodeID, id *wrapperspb.UInt64Value) (*wrapperspb.Int64Value, error) {
 		return wrapperspb.Int64(r.recorded(metasvc.RuleGroupID(id.GetValue()))), nil
-	}))
+	})
 }
 
 func (r *Ruler) recorded(id metasvc.RuleGroupID) int64 {

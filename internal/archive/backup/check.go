@@ -30,7 +30,7 @@ func (s *Service) Check(ctx context.Context, o archive.CheckOptions) (archive.Ch
 		_, err := s.cfg.Mount.Own(ctx)
 		return archive.CheckReport{}, err
 	}
-	return onLeader(ctx, s, methodCheck, &nodeproto.CheckRequest{All: o.All, AcceptLoss: o.AcceptLoss}, s.check)
+	return onLeader(ctx, s, nodeproto.MethodArchiveCheck, &nodeproto.CheckRequest{All: o.All, AcceptLoss: o.AcceptLoss}, s.check)
 }
 
 // check is Check on the metadata leader.

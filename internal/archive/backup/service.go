@@ -22,13 +22,6 @@ import (
 	"github.com/quorate/quorate/raftset"
 )
 
-// The methods between nodes; internal/nodeproto/node.proto lists their messages.
-const (
-	methodUpload = "archive.upload"
-	methodBackup = "archive.backup"
-	methodCheck  = "archive.check"
-)
-
 // leadPoll is how often a node looks whether it leads the metadata.
 const leadPoll = 250 * time.Millisecond
 
@@ -40,21 +33,13 @@ type Replicas interface {
 	OpenBlock(set quorate.ReplicaSetID, name string) (*os.File, error)
 }
 
-// Peers sends requests to other nodes.
-type Peers interface {
-	// Call sends a request to a node and returns its response.
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	// Handle registers a handler for requests of other nodes.
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-}
-
 // Config configures a Service. Only Registerer may be empty.
 type Config struct {
 	Self     quorate.NodeID
 	Mount    *mount.Mount
 	Client   *metasvc.Client
 	Replicas Replicas
-	Peers    Peers
+	Peers    nodeproto.Port
 	// Workers are the processors that uploads of blocks share with queries.
 	Workers *workers.Pool
 	// Leader returns the node that leads the metadata, or zero if none is known.
@@ -89,11 +74,11 @@ type Service struct {
 func New(ctx context.Context, cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, wanted: make(chan chan outcome), creating: make(chan struct{}, 1), auditing: make(chan struct{}, 1)}
 	s.uploader = newUploader(ctx, &s.cfg)
-	cfg.Peers.Handle(methodUpload, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.UploadRequest) (*nodeproto.UploadResponse, error) {
+	nodeproto.MethodArchiveUpload.Handle(cfg.Peers, func(ctx context.Context, _ quorate.NodeID, r *nodeproto.UploadRequest) (*nodeproto.UploadResponse, error) {
 		return s.uploader.answer(ctx, r)
-	}))
-	cfg.Peers.Handle(methodBackup, nodeproto.Answer(asJSON(s.create)))
-	cfg.Peers.Handle(methodCheck, nodeproto.Answer(asJSON(s.check)))
+	})
+	nodeproto.MethodArchiveBackup.Handle(cfg.Peers, asJSON(s.create))
+	nodeproto.MethodArchiveCheck.Handle(cfg.Peers, asJSON(s.check))
 	return s, instruments.Register(cfg.Registerer, collector{s})
 }
 
@@ -117,7 +102,7 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 // onLeader has the metadata leader serve a request. That node answers the method with asJSON(serve).
-func onLeader[Request proto.Message, Result any](ctx context.Context, s *Service, method string, r Request, serve func(context.Context, Request) (Result, error)) (result Result, err error) {
+func onLeader[Request proto.Message, Result any](ctx context.Context, s *Service, method nodeproto.Method[Request, *nodeproto.AdminResponse], r Request, serve func(context.Context, Request) (Result, error)) (result Result, err error) {
 	leader := s.cfg.Leader()
 	switch leader {
 	case quorate.NodeID{}:
@@ -125,8 +110,8 @@ func onLeader[Request proto.Message, Result any](ctx context.Context, s *Service
 	case s.cfg.Self:
 		return serve(ctx, r)
 	}
-	var answer nodeproto.AdminResponse
-	if err := nodeproto.Call(r, &answer, func(b []byte) ([]byte, error) { return s.cfg.Peers.Call(ctx, leader, method, b) }); err != nil {
+	answer, err := method.Call(ctx, s.cfg.Peers, leader, r)
+	if err != nil {
 		return result, err
 	}
 	err = json.Unmarshal(answer.GetJson(), &result)

@@ -98,33 +98,28 @@ func (u *uploads) uploaderOf(set *metasvc.ReplicaSet) metasvc.Member {
 // gather asks all nodes for their uploads. It returns the tails, and the hashes of the sealed files
 // that have arrived.
 func (u *uploads) gather(ctx context.Context, previous *archive.Point, start int64) (tails map[setID]*archive.Tail, archived map[setID][32]byte) {
-	ctx, cancel := context.WithTimeout(ctx, roundWait+answerTakes)
-	defer cancel()
 	tails, archived, u.failures = make(map[setID]*archive.Tail), make(map[setID][32]byte), nil
 	var mu sync.Mutex // guards the results and u
-	var asked sync.WaitGroup
 	before := u.cfg.Client.Map()
-	for node, request := range u.requests(previous, start) {
-		asked.Go(func() {
-			answer, err := u.ask(ctx, node, request)
-			mu.Lock()
-			defer mu.Unlock()
-			u.noteFailures(node, request, answer, err)
-			for _, b := range answer.GetTails() {
-				if t, err := archive.DecodeTail(b); err == nil && (tails[t.Set] == nil || t.Time > tails[t.Set].Time) {
-					tails[t.Set] = t
-				}
+	requests := u.requests(previous, start)
+	nodeproto.ForEach(ctx, roundWait+answerTakes, slices.Collect(maps.Keys(requests)), func(ctx context.Context, node quorate.NodeID) {
+		answer, err := u.ask(ctx, node, requests[node])
+		mu.Lock()
+		defer mu.Unlock()
+		u.noteFailures(node, requests[node], answer, err)
+		for _, b := range answer.GetTails() {
+			if t, err := archive.DecodeTail(b); err == nil && (tails[t.Set] == nil || t.Time > tails[t.Set].Time) {
+				tails[t.Set] = t
 			}
-			for _, id := range answer.GetArchived() {
-				if hash := answer.GetHashes()[id]; len(hash) == sha256.Size {
-					archived[setID(id)] = [32]byte(hash)
-				} else if set := before.Set(setID(id)); set != nil && set.Sealed != nil {
-					archived[set.ID] = set.Sealed.File.Hash // no file is replaced while such old nodes run
-				}
+		}
+		for _, id := range answer.GetArchived() {
+			if hash := answer.GetHashes()[id]; len(hash) == sha256.Size {
+				archived[setID(id)] = [32]byte(hash)
+			} else if set := before.Set(setID(id)); set != nil && set.Sealed != nil {
+				archived[set.ID] = set.Sealed.File.Hash // no file is replaced while such old nodes run
 			}
-		})
-	}
-	asked.Wait()
+		}
+	})
 	slices.Sort(u.failures)
 	return tails, archived
 }
@@ -133,11 +128,7 @@ func (u *uploads) ask(ctx context.Context, node quorate.NodeID, request *nodepro
 	if node == u.cfg.Self {
 		return u.uploader.answer(ctx, request)
 	}
-	answer := new(nodeproto.UploadResponse)
-	if err := nodeproto.Call(request, answer, func(b []byte) ([]byte, error) { return u.cfg.Peers.Call(ctx, node, methodUpload, b) }); err != nil {
-		return nil, err
-	}
-	return answer, nil
+	return nodeproto.MethodArchiveUpload.Call(ctx, u.cfg.Peers, node, request)
 }
 
 // noteFailures remembers what a node could not do, and passes such files on to the next member.

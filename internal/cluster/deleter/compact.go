@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/retry"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -51,7 +50,7 @@ func (d *Deleter) compactSet(ctx context.Context, id quorate.ReplicaSetID) error
 // compactAt makes the replica on one node rewrite its samples.
 func (d *Deleter) compactAt(ctx context.Context, node quorate.NodeID, set quorate.ReplicaSetID) error {
 	if node != d.router.Self() {
-		_, err := d.router.Call(ctx, node, router.MethodCompact, set)
+		_, err := d.router.Call(ctx, node, nodeproto.MethodSetCompact, set)
 		return err
 	}
 	replica, err := d.replicas.Get(set)

@@ -7,12 +7,13 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 // noPeers fail a test that calls them.
-type noPeers struct{ router.Peers }
+type noPeers struct{ nodeproto.Peers }
 
 func TestCleaningTombstonesAsksNobodyForASetThatIsNoLongerOpen(t *testing.T) {
 	machine := metatest.RichState(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -82,7 +83,7 @@ func New(c Config) *Deleter {
 }
 
 // Register registers the handlers of the deletions and compactions that other nodes forward.
-func (d *Deleter) Register(h router.Handlers) {
-	h.Handle(router.MethodDelete, d.handleDelete)
-	h.Handle(router.MethodCompact, d.handleCompact)
+func (d *Deleter) Register(h nodeproto.Handlers) {
+	nodeproto.MethodSetDelete.Handle(h, d.handleDelete)
+	nodeproto.MethodSetCompact.Handle(h, d.handleCompact)
 }

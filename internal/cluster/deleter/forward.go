@@ -25,7 +25,7 @@ func (d *Deleter) delete(ctx context.Context, set quorate.ReplicaSetID, deletion
 	if !d.router.MayForward(err) {
 		return nil, err
 	}
-	answer, _, err := d.router.Forward(ctx, router.MethodDelete, router.SetRequest{Set: set, Command: deletion}, err)
+	answer, _, err := d.router.Forward(ctx, nodeproto.MethodSetDelete, router.SetRequest{Set: set, Command: deletion}, err)
 	if err != nil {
 		return nil, err
 	}

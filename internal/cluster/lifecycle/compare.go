@@ -10,9 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/emptypb"
-
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -180,17 +177,14 @@ func (c *comparer) askDigest(ctx context.Context, b *ballot, request *nodeproto.
 			return nil
 		})
 	}
-	encoded, err := proto.Marshal(request)
-	if err != nil {
-		return err
-	}
-	recv, err := c.peers.port.Stream(ctx, b.member.Node, methodCompare, encoded)
+	recv, err := nodeproto.MethodSetCompare.Call(ctx, c.peers.port, b.member.Node, request)
 	if err != nil {
 		return err
 	}
 	for range cap(b.steps) {
 		step := new(nodeproto.CompareStep)
-		if encoded, err = recv(); err != nil {
+		encoded, err := recv()
+		if err != nil {
 			return err
 		}
 		if err := nodeproto.Read(encoded, step); err != nil {
@@ -209,7 +203,8 @@ func (c *comparer) tell(ctx context.Context, to raftset.Member, verdict *nodepro
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	return c.peers.ask(ctx, to.Node, methodVerdict, verdict, new(emptypb.Empty))
+	_, err := nodeproto.MethodSetVerdict.Call(ctx, c.peers.port, to.Node, verdict)
+	return err
 }
 
 // poll is one comparison of one slice.

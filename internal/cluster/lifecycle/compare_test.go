@@ -151,7 +151,7 @@ func TestAComparisonWithoutOtherReplicasIsIncomplete(t *testing.T) {
 		c.awaitOpen(t)
 		c.write(t, early)
 		for _, r := range c.nodes {
-			r.port.HandleStream(methodCompare, nil)
+			r.port.HandleStream(string(nodeproto.MethodSetCompare), nil)
 		}
 		c.one().do(t, metasvc.ActivateFormat{Format: wire.ComparisonFormat, Term: term})
 		testwait.For(t, "the comparisons to be given up", func() bool { return c.compared(comparedIncomplete) >= 3 })

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"runtime"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
@@ -87,7 +87,7 @@ type Config struct {
 	Processors *workers.Pool
 	// Peers sends requests to the managers of other nodes. Nil means a single node:
 	// nothing is fetched, and sets have one replica.
-	Peers Peers
+	Peers nodeproto.Peers
 	// Fitness says which nodes should not lead. Nil means that all are fit.
 	Fitness fitness.Levels
 	// Archive has the blocks that are missing on the disk. Nil means that there is none.
@@ -156,16 +156,4 @@ func (c Config) withDefaults() (Config, error) {
 		c.moment = func(moment) error { return nil }
 	}
 	return c, nil
-}
-
-// Peers sends requests to other nodes. *peer.Port implements it.
-type Peers interface {
-	Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error)
-	Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (recv func() ([]byte, error), err error)
-}
-
-// Handlers registers the methods that a node serves to others. *peer.Port implements it.
-type Handlers interface {
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, req []byte) ([]byte, error))
-	HandleStream(method string, h func(ctx context.Context, from quorate.NodeID, req []byte, send func([]byte) error) error)
 }

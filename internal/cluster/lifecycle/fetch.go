@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -39,7 +38,7 @@ var (
 
 // fetcher copies files of replicas from other nodes and from the archive.
 type fetcher struct {
-	peers   Peers
+	peers   nodeproto.Peers
 	archive Archive // nil if theArchive is never a source
 	space   *space.Meter
 	logger  *slog.Logger
@@ -172,11 +171,7 @@ func (f *fetcher) receive(ctx context.Context, r download, file tsdbshard.FileIn
 }
 
 func (f *fetcher) receivePieces(ctx context.Context, r download, file tsdbshard.FileInfo, set setID, source quorate.NodeID, alive func()) error {
-	req, err := proto.Marshal(&nodeproto.FileRequest{Set: uint64(set), Name: file.Name, Offset: r.Offset()})
-	if err != nil {
-		return err
-	}
-	recv, err := f.peers.Stream(ctx, source, methodFile, req)
+	recv, err := nodeproto.MethodSetFile.Call(ctx, f.peers, source, &nodeproto.FileRequest{Set: uint64(set), Name: file.Name, Offset: r.Offset()})
 	if err != nil {
 		return err
 	}

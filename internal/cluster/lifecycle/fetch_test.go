@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -47,7 +48,7 @@ func (s sources) Call(context.Context, quorate.NodeID, string, []byte) ([]byte, 
 
 func (s sources) Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (func() ([]byte, error), error) {
 	r, err := decodeFileRequest(req)
-	if err != nil || method != methodFile {
+	if err != nil || method != string(nodeproto.MethodSetFile) {
 		return nil, errors.Join(err, errMessage)
 	}
 	node := s[to.Name]

@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/writer"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -203,7 +204,7 @@ func (r *rig) start(t *testing.T, at func(moment) error) {
 		t.Fatal(err)
 	}
 	r.open, r.metrics = new(replicas.Registry), prometheus.NewRegistry()
-	var peers Peers
+	var peers nodeproto.Peers
 	if r.port != nil {
 		peers = r.port
 	}

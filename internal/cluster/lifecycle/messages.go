@@ -7,26 +7,15 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
-// The methods between managers; internal/nodeproto/node.proto lists their messages.
-const (
-	methodSeed    = "set.seed"
-	methodFile    = "set.file"
-	methodReady   = "set.ready"
-	methodSealed  = "set.sealed"
-	methodCompare = "set.compare"
-	methodVerdict = "set.verdict"
-	methodSpace   = "node.space"
-)
-
 // Register registers the handlers for requests from the managers of other nodes.
-func (m *Manager) Register(h Handlers) {
-	h.Handle(methodSeed, nodeproto.Answer(m.server.handleSeed))
-	h.Handle(methodReady, nodeproto.Answer(m.server.handleReady))
-	h.Handle(methodSealed, nodeproto.Answer(m.server.handleSealed))
-	h.Handle(methodSpace, nodeproto.Answer(m.guard.handleSpace))
-	h.Handle(methodVerdict, nodeproto.Answer(m.comparer.handleVerdict))
-	h.HandleStream(methodFile, m.server.handleFile)
-	h.HandleStream(methodCompare, m.comparer.handleCompare)
+func (m *Manager) Register(h nodeproto.Handlers) {
+	nodeproto.MethodSetSeed.Handle(h, m.server.handleSeed)
+	nodeproto.MethodSetReady.Handle(h, m.server.handleReady)
+	nodeproto.MethodSetSealed.Handle(h, m.server.handleSealed)
+	nodeproto.MethodNodeSpace.Handle(h, m.guard.handleSpace)
+	nodeproto.MethodSetVerdict.Handle(h, m.comparer.handleVerdict)
+	nodeproto.MethodSetFile.Handle(h, m.server.handleFile)
+	nodeproto.MethodSetCompare.Handle(h, m.comparer.handleCompare)
 }
 
 // maxNameBytes bounds the name in a request for a file.

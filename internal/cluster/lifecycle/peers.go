@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/copies"
 	"github.com/quorate/quorate/internal/nodeproto"
@@ -22,7 +20,7 @@ import (
 // peers asks the managers of other nodes.
 type peers struct {
 	self quorate.NodeID
-	port Peers // nil on a single node
+	port nodeproto.Peers // nil on a single node
 }
 
 // others lists the nodes of a set's members that may have its files, without this node
@@ -42,11 +40,6 @@ func (p *peers) hasOthers(set *metasvc.ReplicaSet) bool {
 	return p.port != nil && len(p.others(set)) > 0
 }
 
-// ask sends a request to another node.
-func (p *peers) ask(ctx context.Context, node quorate.NodeID, method string, request, response proto.Message) error {
-	return nodeproto.Call(request, response, func(b []byte) ([]byte, error) { return p.port.Call(ctx, node, method, b) })
-}
-
 // isReady asks a new member's node whether its replica runs.
 func (p *peers) isReady(ctx context.Context, set setID, newcomer raftset.Member) (bool, error) {
 	if newcomer.Node == p.self || p.port == nil {
@@ -54,18 +47,20 @@ func (p *peers) isReady(ctx context.Context, set setID, newcomer raftset.Member)
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	var answer nodeproto.ReadyResponse
-	err := p.ask(ctx, newcomer.Node, methodReady, &nodeproto.ReplicaRequest{Set: uint64(set), Replica: uint64(newcomer.Replica)}, &answer)
+	answer, err := nodeproto.MethodSetReady.Call(ctx, p.port, newcomer.Node, &nodeproto.ReplicaRequest{Set: uint64(set), Replica: uint64(newcomer.Replica)})
 	return answer.GetReady(), err
 }
 
 // askSealedFile asks a node which file it serves for a sealed set. Nodes that do not support format 10
 // do not answer.
 func (p *peers) askSealedFile(ctx context.Context, set setID, node quorate.NodeID) (_ tsdbshard.FileInfo, ok bool) {
+	if p.port == nil {
+		return tsdbshard.FileInfo{}, false
+	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	var answer nodeproto.SealedFileResponse
-	if p.port == nil || p.ask(ctx, node, methodSealed, &nodeproto.ReplicaRequest{Set: uint64(set)}, &answer) != nil || len(answer.GetHash()) != sha256.Size {
+	answer, err := nodeproto.MethodSetSealed.Call(ctx, p.port, node, &nodeproto.ReplicaRequest{Set: uint64(set)})
+	if err != nil || len(answer.GetHash()) != sha256.Size {
 		return tsdbshard.FileInfo{}, false
 	}
 	return tsdbshard.SealedFileInfo(wire.SealedFile{Hash: [sha256.Size]byte(answer.GetHash()), Bytes: answer.GetFileBytes()}), true
@@ -101,8 +96,8 @@ func (p *peers) askSeeds(ctx context.Context, set *metasvc.ReplicaSet) ([]offer,
 func (p *peers) askSeedOf(ctx context.Context, set setID, node quorate.NodeID) (seed []byte, info raftset.SeedInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, seedTimeout)
 	defer cancel()
-	var answer nodeproto.SeedResponse
-	if err := p.ask(ctx, node, methodSeed, &nodeproto.ReplicaRequest{Set: uint64(set)}, &answer); err != nil {
+	answer, err := nodeproto.MethodSetSeed.Call(ctx, p.port, node, &nodeproto.ReplicaRequest{Set: uint64(set)})
+	if err != nil {
 		return nil, info, err
 	}
 	if info, err = raftset.ParseSeed(answer.GetSeed()); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -149,7 +150,7 @@ func TestAFullLeaderRefusesWritesBeforeItsNeighboursAnswer(t *testing.T) {
 		defer close(release)
 		for _, r := range c.nodes {
 			if r != leader {
-				r.port.Handle(methodSpace, func(context.Context, quorate.NodeID, []byte) ([]byte, error) {
+				r.port.Handle(string(nodeproto.MethodNodeSpace), func(context.Context, quorate.NodeID, []byte) ([]byte, error) {
 					<-release
 					return nil, errDown
 				})

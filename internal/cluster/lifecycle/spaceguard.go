@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -99,23 +101,16 @@ func (s *spaceGuard) askSpace(ctx context.Context, groups []*raftset.Group) {
 	nodes := make(map[quorate.NodeID]bool)
 	for _, g := range groups {
 		for _, v := range g.Configuration().Voters {
-			nodes[v.Node] = v.Node != s.peers.self
+			nodes[v.Node] = true
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	var all sync.WaitGroup
-	for node, other := range nodes {
-		if other {
-			all.Go(func() { s.askSpaceOf(ctx, node) })
-		}
-	}
-	all.Wait()
+	delete(nodes, s.peers.self)
+	nodeproto.ForEach(ctx, readyTimeout, slices.Collect(maps.Keys(nodes)), s.askSpaceOf)
 }
 
 func (s *spaceGuard) askSpaceOf(ctx context.Context, node quorate.NodeID) {
-	var answer nodeproto.SpaceResponse
-	if s.peers.ask(ctx, node, methodSpace, &emptypb.Empty{}, &answer) != nil {
+	answer, err := nodeproto.MethodNodeSpace.Call(ctx, s.peers.port, node, &emptypb.Empty{})
+	if err != nil {
 		return // it stays as it was known, until that is too old
 	}
 	level, err := metasvc.ReadSpace(answer.GetSpace())

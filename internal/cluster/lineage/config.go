@@ -78,8 +78,7 @@ type Fitness interface {
 
 // Port is what a Keeper needs of the port between nodes. *peer.Port implements it.
 type Port interface {
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	CallAddress(ctx context.Context, address, method string, request []byte) ([]byte, error)
+	nodeproto.AddressCaller
 	// Listens reports whether something accepts connections at an address.
 	Listens(ctx context.Context, address string) bool
 }

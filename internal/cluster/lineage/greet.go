@@ -27,12 +27,12 @@ const (
 
 var errNotStarted = quorate.Errorf(quorate.Unavailable, "the node is starting or stopping")
 
-// call sends an encoded greeting and returns the answer.
-type call func(ctx context.Context, request []byte) ([]byte, error)
+// call sends a greeting and returns the answer.
+type call func(ctx context.Context, g *nodeproto.Greeting) (*nodeproto.Greeting, error)
 
 func (k *Keeper) at(address string) call {
-	return func(ctx context.Context, request []byte) ([]byte, error) {
-		return k.port.CallAddress(ctx, address, nodeproto.MethodGreet, request)
+	return func(ctx context.Context, g *nodeproto.Greeting) (*nodeproto.Greeting, error) {
+		return nodeproto.MethodNodeGreet.CallAddress(ctx, k.port, address, g)
 	}
 }
 
@@ -40,8 +40,8 @@ func (k *Keeper) at(address string) call {
 func (c call) exchange(ctx context.Context, timeout time.Duration, g *nodeproto.Greeting) (quorate.NodeID, *nodeproto.Greeting, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	answer := new(nodeproto.Greeting)
-	if err := nodeproto.Call(g, answer, func(b []byte) ([]byte, error) { return c(ctx, b) }); err != nil {
+	answer, err := c(ctx, g)
+	if err != nil {
 		return quorate.NodeID{}, nil, err
 	}
 	id, err := answer.GetNode().Node()
@@ -122,10 +122,10 @@ func (k *Keeper) meet(id quorate.NodeID) (*peer, <-chan struct{}) {
 	}
 	k.background.Go(func() {
 		defer close(done)
-		err := k.converse(k.running, func(ctx context.Context, request []byte) ([]byte, error) {
-			return k.port.Call(ctx, id, nodeproto.MethodGreet, request)
+		err := k.converse(k.running, func(ctx context.Context, g *nodeproto.Greeting) (*nodeproto.Greeting, error) {
+			return nodeproto.MethodNodeGreet.Call(ctx, k.port, id, g)
 		}, known, before)
-		if unknown := (interface{ NoHandler() bool })(nil); errors.As(err, &unknown) && unknown.NoHandler() {
+		if nodeproto.LacksMethod(err) {
 			err = k.admitEarlierVersion(k.running, id, p)
 		}
 		k.mu.Lock()

@@ -29,13 +29,12 @@ const (
 
 // Port is what a Monitor needs of the port between nodes. *peer.Port implements it.
 type Port interface {
-	// Probe calls a node directly, and Call by the route that Reroute has set.
+	nodeproto.Port
+	// Probe calls a node directly, whereas Call takes the route that Reroute has set.
 	Probe(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
 	// Abort ends all requests to a node. Reroute does too, and later ones pass through via, unless that is zero.
 	Abort(to quorate.NodeID)
 	Reroute(to, via quorate.NodeID)
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
 }
 
 // Config configures a Monitor.
@@ -83,7 +82,7 @@ func New(cfg Config) (*Monitor, error) {
 // Start answers probes and sends them, until Close.
 func (m *Monitor) Start(port Port) {
 	m.port = port
-	port.Handle(methodProbe, nodeproto.Answer(m.answer))
+	nodeproto.MethodNodeProbe.Handle(port, m.answer)
 	m.visits.Go(func() {
 		second := waiting.NewTicker(time.Second)
 		defer second.Stop()

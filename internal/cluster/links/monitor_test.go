@@ -182,7 +182,7 @@ func TestANodeOfAnEarlierVersionHasSoundLinksAndRelaysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "abc")
 		n.monitors[node('c')].Close()
-		port{n, node('c')}.Handle(methodProbe, nil)
+		port{n, node('c')}.Handle(string(nodeproto.MethodNodeProbe), nil)
 		for _, name := range "ab" {
 			n.monitors[node(name)].with(node('c'), func(l *link, _ time.Time) { l.row = remoteRow{} })
 		}

@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	methodProbe = "node.probe"
 	// probeTimeout bounds each probe.
 	probeTimeout = 2 * time.Second
 	// largeBytes fill at least one packet of any MTU, also with jumbo frames. They fit one frame and one small buffer of gRPC.
@@ -37,9 +36,6 @@ func steps() []step {
 	}
 }
 
-// sender is Port.Probe or Port.Call.
-type sender func(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-
 // round sends probes until one fails, and returns its fault. valid is false if this process has lacked CPU time
 // lately, so that a timeout says nothing about the link.
 func (m *Monitor) round(ctx context.Context, to quorate.NodeID, steps []step) (fault Fault, valid bool) {
@@ -47,7 +43,7 @@ func (m *Monitor) round(ctx context.Context, to quorate.NodeID, steps []step) (f
 		began := time.Now()
 		switch err := m.exchange(ctx, m.port.Probe, to, s); {
 		case err == nil:
-		case hasMark[interface{ Gone() bool }](err):
+		case errors.As(err, new(interface{ Gone() bool })):
 			return Gone, true
 		default:
 			m.stalls.note(began.Add(probeTimeout), time.Now())
@@ -66,13 +62,13 @@ func (m *Monitor) routine(ctx context.Context, to quorate.NodeID) (took time.Dur
 
 // exchange sends a probe with this node's row, and notes the row in the answer. An earlier version does not
 // know probes. That it says so shows that the request has arrived.
-func (m *Monitor) exchange(ctx context.Context, send sender, to quorate.NodeID, s step) error {
+func (m *Monitor) exchange(ctx context.Context, send nodeproto.CallerFunc, to quorate.NodeID, s step) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	request, answer := m.probe(s.request), new(nodeproto.Probe)
+	request := m.probe(s.request)
 	request.AnswerBytes = uint32(s.answer)
-	err := nodeproto.Call(request, answer, func(b []byte) ([]byte, error) { return send(ctx, to, methodProbe, b) })
-	if hasMark[interface{ NoHandler() bool }](err) {
+	answer, err := nodeproto.MethodNodeProbe.Call(ctx, send, to, request)
+	if nodeproto.LacksMethod(err) {
 		return nil
 	}
 	if err != nil {
@@ -80,8 +76,6 @@ func (m *Monitor) exchange(ctx context.Context, send sender, to quorate.NodeID, 
 	}
 	return m.learn(to, answer)
 }
-
-func hasMark[Mark any](err error) bool { return errors.As(err, new(Mark)) }
 
 // answer handles another node's probe.
 func (m *Monitor) answer(_ context.Context, from quorate.NodeID, request *nodeproto.Probe) (*nodeproto.Probe, error) {

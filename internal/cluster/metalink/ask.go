@@ -45,7 +45,7 @@ func (l *Link) Propose(ctx context.Context, command []byte) (any, error) {
 			return l.applied(ctx, result, r.group.Status().AppliedIndex)
 		}
 	}
-	a, err := l.ask(ctx, methodPropose, &nodeproto.ProposeRequest{Command: command}, once)
+	a, err := askLeader(ctx, l, nodeproto.MethodMetaPropose, &nodeproto.ProposeRequest{Command: command}, once)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (l *Link) ConfirmRead(ctx context.Context) error {
 			return err
 		}
 	}
-	a, err := l.ask(ctx, methodConfirm, &emptypb.Empty{}, again)
+	a, err := askLeader(ctx, l, nodeproto.MethodMetaConfirm, &emptypb.Empty{}, again)
 	if err != nil {
 		return err
 	}
@@ -123,19 +123,19 @@ const (
 	again repeat = true
 )
 
-// ask sends a request for the leader to one node after another, until one of them
+// askLeader sends a request for the leader to one node after another, until one of them
 // leads.
-func (l *Link) ask(ctx context.Context, method string, request proto.Message, r repeat) (answer, error) {
+func askLeader[Request proto.Message](ctx context.Context, l *Link, method nodeproto.Method[Request, *nodeproto.LeaderResponse], request Request, r repeat) (answer, error) {
 	start := time.Now()
-	a, err := l.askEach(ctx, method, request, r)
-	l.metrics.observe(method, start, err)
+	a, err := askEach(ctx, l, method, request, r)
+	l.metrics.observe(string(method), start, err)
 	if err != nil {
 		return answer{}, fmt.Errorf("metadata leader: %w", err)
 	}
 	return a, nil
 }
 
-func (l *Link) askEach(ctx context.Context, method string, request proto.Message, r repeat) (answer, error) {
+func askEach[Request proto.Message](ctx context.Context, l *Link, method nodeproto.Method[Request, *nodeproto.LeaderResponse], request Request, r repeat) (answer, error) {
 	next := l.candidates()
 	asked := make(map[quorate.NodeID]bool)
 	var errs []error
@@ -155,7 +155,7 @@ func (l *Link) askEach(ctx context.Context, method string, request proto.Message
 			continue
 		}
 		asked[node] = true
-		a, err := l.askOne(ctx, node, method, request, r)
+		a, err := askOne(ctx, l, node, method, request, r)
 		if err == nil && a.led && l.isOutdated(a) {
 			err = quorate.Errorf(quorate.Unavailable, "node %s leads a metadata group that was replaced", node.Name)
 		}
@@ -188,18 +188,17 @@ func (l *Link) askEach(ctx context.Context, method string, request proto.Message
 
 // askOne sends a request to one node. If another node may be asked after it, the
 // wait is limited to askTimeout.
-func (l *Link) askOne(ctx context.Context, node quorate.NodeID, method string, request proto.Message, r repeat) (answer, error) {
+func askOne[Request proto.Message](ctx context.Context, l *Link, node quorate.NodeID, method nodeproto.Method[Request, *nodeproto.LeaderResponse], request Request, r repeat) (answer, error) {
 	if r == again {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, askTimeout)
 		defer cancel()
 	}
-	var m nodeproto.LeaderResponse
-	err := nodeproto.Call(request, &m, func(b []byte) ([]byte, error) { return l.cfg.Port.Call(ctx, node, method, b) })
+	m, err := method.Call(ctx, l.cfg.Port, node, request)
 	if err != nil {
 		return answer{}, err
 	}
-	a, err := readAnswer(&m)
+	a, err := readAnswer(m)
 	if err != nil {
 		return answer{}, quorate.Errorf(quorate.Unavailable, "%s of node %s: %w", method, node.Name, err)
 	}

@@ -223,12 +223,11 @@ func nodesBehind(answers []answered) int {
 func greet(ctx context.Context, port Port, address string, seeks bool) (Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	var m nodeproto.HelloResponse
-	err := nodeproto.Call(&nodeproto.HelloRequest{Seeks: seeks}, &m, func(b []byte) ([]byte, error) { return port.CallAddress(ctx, address, methodHello, b) })
+	m, err := nodeproto.MethodMetaHello.CallAddress(ctx, port, address, &nodeproto.HelloRequest{Seeks: seeks})
 	if err != nil {
 		return Hello{}, err
 	}
-	h, err := readHello(&m)
+	h, err := readHello(m)
 	if err != nil {
 		return Hello{}, fmt.Errorf("hello of %s: %w", address, err)
 	}

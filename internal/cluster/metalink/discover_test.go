@@ -499,7 +499,8 @@ func TestPromises(t *testing.T) {
 	if got := seek("n0", true); got != nodeID("n2") {
 		t.Errorf("a node that founds has promised %v", got)
 	}
-	if _, err := nodeproto.Answer(g.answer)(t.Context(), nodeID("n1"), []byte{9}); quorate.KindOf(err) != quorate.Invalid {
+	_, handle := nodeproto.MethodMetaHello.Bind(g.answer)
+	if _, err := handle(t.Context(), nodeID("n1"), []byte{9}); quorate.KindOf(err) != quorate.Invalid {
 		t.Errorf("want an error of kind invalid, got %v", err)
 	}
 }

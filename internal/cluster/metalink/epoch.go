@@ -4,7 +4,10 @@ import (
 	"context"
 	"sync"
 
+	"google.golang.org/protobuf/types/known/emptypb"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -34,7 +37,7 @@ func (l *Link) FindEarlierLeader(ctx context.Context, epoch uint64) (node quorat
 		}
 		asked[id] = true
 		wait.Go(func() {
-			a, err := l.askOne(ctx, id, methodConfirm, nil, again)
+			a, err := askOne(ctx, l, id, nodeproto.MethodMetaConfirm, &emptypb.Empty{}, again)
 			if err == nil && a.led && metasvc.Epoch(a.index) < epoch {
 				mu.Lock()
 				defer mu.Unlock()

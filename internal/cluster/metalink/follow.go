@@ -155,11 +155,7 @@ func (l *Link) follow(ctx context.Context, node quorate.NodeID, from uint64) err
 // watch requests the changes after an index from a node. recv returns them batch by
 // batch.
 func (l *Link) watch(ctx context.Context, node quorate.NodeID, from uint64) (recv func() (metasvc.Batch, error), err error) {
-	request, err := proto.Marshal(&nodeproto.WatchRequest{AfterIndex: from})
-	if err != nil {
-		return nil, err
-	}
-	next, err := l.cfg.Port.Stream(ctx, node, methodWatch, request)
+	next, err := nodeproto.MethodMetaWatch.Call(ctx, l.cfg.Port, node, &nodeproto.WatchRequest{AfterIndex: from})
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +199,7 @@ func (l *Link) join(ctx context.Context, request *nodeproto.JoinRequest) (none m
 	var result any
 	if r, _ := l.local(); r.leads() {
 		result, err = l.Propose(ctx, request.GetCommand())
-	} else if a, asked := l.ask(ctx, methodJoin, request, again); asked != nil {
+	} else if a, asked := askLeader(ctx, l, nodeproto.MethodMetaJoin, request, again); asked != nil {
 		err = asked
 	} else {
 		result, err = metasvc.DecodeResult(a.result)
@@ -264,7 +260,7 @@ func (l *Link) beat(ctx context.Context, beat metasvc.Heartbeat) (none metasvc.H
 	}
 	ctx, cancel := context.WithTimeout(ctx, beatTimeout)
 	defer cancel()
-	a, err := l.ask(ctx, methodHeartbeat, metasvc.HeartbeatMessage(beat), again)
+	a, err := askLeader(ctx, l, nodeproto.MethodMetaHeartbeat, metasvc.HeartbeatMessage(beat), again)
 	if err != nil {
 		return none, err
 	}
@@ -280,8 +276,7 @@ func (l *Link) beat(ctx context.Context, beat metasvc.Heartbeat) (none metasvc.H
 func (l *Link) Seed(ctx context.Context) ([]byte, error) {
 	errs := []error{errors.New("no metadata node is known")}
 	for i, node := range l.candidates() {
-		var m nodeproto.SeedResponse
-		err := nodeproto.Call(&emptypb.Empty{}, &m, func(b []byte) ([]byte, error) { return l.cfg.Port.Call(ctx, node, methodSeed, b) })
+		m, err := nodeproto.MethodMetaSeed.Call(ctx, l.cfg.Port, node, &emptypb.Empty{})
 		if err == nil {
 			return m.GetSeed(), nil
 		}

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -193,7 +194,7 @@ func TestAWatchThatAsksNonsenseIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCity(t)
 		n4 := c.open("n4", newMachine(t))
-		recv, err := n4.port.Stream(t.Context(), nodeID("n1"), methodWatch, []byte("garbage"))
+		recv, err := n4.port.Stream(t.Context(), nodeID("n1"), string(nodeproto.MethodMetaWatch), []byte("garbage"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -61,7 +61,7 @@ func NewGreeter(cfg GreeterConfig) *Greeter {
 	if g.cfg.Keep == nil {
 		g.cfg.Keep = func(quorate.NodeID) error { return nil }
 	}
-	cfg.Port.HandleStranger(methodHello, nodeproto.Answer(g.answer))
+	cfg.Port.HandleStranger(nodeproto.MethodMetaHello.Bind(g.answer))
 	return g
 }
 

@@ -33,7 +33,7 @@ func TestEveryNodeReachesTheLeader(t *testing.T) {
 				t.Errorf("%s: takes %v for the leader", name, leader)
 			}
 		}
-		if n := c.net.count(methodPropose); n != 3 {
+		if n := c.net.count(string(nodeproto.MethodMetaPropose)); n != 3 {
 			t.Errorf("want the leader to need no call and the others one each, got %d", n)
 		}
 	})
@@ -66,7 +66,7 @@ func TestTheLeaderIsFoundAgainAfterAnElection(t *testing.T) {
 			t.Errorf("takes %v for the leader", leader)
 		}
 		// The old one tells who it is, so no more than two are asked.
-		if n := c.net.count(methodPropose); n != 3 {
+		if n := c.net.count(string(nodeproto.MethodMetaPropose)); n != 3 {
 			t.Errorf("want 3 calls in all, got %d", n)
 		}
 		// The dead one is passed over, the next one knows.
@@ -117,11 +117,11 @@ func TestAnOutcomeThatIsNotKnownIsNotProposedAgain(t *testing.T) {
 				})
 			},
 		} {
-			before := c.net.count(methodPropose)
+			before := c.net.count(string(nodeproto.MethodMetaPropose))
 			lose(true)
 			_, err := n4.Propose(t.Context(), createTenant(name))
 			wantUnavailable(t, err)
-			if n := c.net.count(methodPropose) - before; n != 1 {
+			if n := c.net.count(string(nodeproto.MethodMetaPropose)) - before; n != 1 {
 				t.Errorf("%s: want the proposal sent once, it was %d times", name, n)
 			}
 			lose(false)
@@ -286,12 +286,12 @@ func TestJoinIsForTheNodeItself(t *testing.T) {
 			"another command": createTenant("a"),
 			"no command":      []byte("garbage"),
 		} {
-			_, err := n4.port.Call(t.Context(), nodeID("n1"), methodJoin, encoded(t, &nodeproto.JoinRequest{Command: command}))
+			_, err := n4.port.Call(t.Context(), nodeID("n1"), string(nodeproto.MethodMetaJoin), encoded(t, &nodeproto.JoinRequest{Command: command}))
 			if quorate.KindOf(err) != quorate.Invalid || err == nil {
 				t.Errorf("%s: want an error of kind invalid, got %v", name, err)
 			}
 		}
-		if _, err := n4.port.Call(t.Context(), nodeID("n1"), methodPropose, encoded(t, &nodeproto.ProposeRequest{Command: []byte("garbage")})); quorate.KindOf(err) != quorate.Invalid || err == nil {
+		if _, err := n4.port.Call(t.Context(), nodeID("n1"), string(nodeproto.MethodMetaPropose), encoded(t, &nodeproto.ProposeRequest{Command: []byte("garbage")})); quorate.KindOf(err) != quorate.Invalid || err == nil {
 			t.Errorf("want an error of kind invalid, got %v", err)
 		}
 		if _, err := n4.Join(t.Context(), metasvc.NodeSpec{ID: nodeID("n4")}); err == nil || quorate.KindOf(err) == quorate.Unavailable {
@@ -368,7 +368,7 @@ func TestHeartbeatsReachTheLeaderOfTheMoment(t *testing.T) {
 		c.net.heal()
 		// Nobody beats for another.
 		beat := encoded(t, metasvc.HeartbeatMessage(metasvc.Heartbeat{Node: nodeID("n2"), Clock: time.Now()}))
-		if _, err := c.links["n4"].port.Call(t.Context(), nodeID("n3"), methodHeartbeat, beat); quorate.KindOf(err) != quorate.Invalid || err == nil {
+		if _, err := c.links["n4"].port.Call(t.Context(), nodeID("n3"), string(nodeproto.MethodMetaHeartbeat), beat); quorate.KindOf(err) != quorate.Invalid || err == nil {
 			t.Errorf("want an error of kind invalid, got %v", err)
 		}
 	})

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"google.golang.org/protobuf/types/known/emptypb"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 // A node that was away may have a map whose voters were all replaced, and the nodes of
@@ -45,7 +48,7 @@ func (l *Link) askForVoters(ctx context.Context, nodes []MetaNode) {
 			}
 			// A known leader is asked first. Otherwise the dead voters of the map could use up
 			// the time of every request. Hearsay is not enough: it would outlive the leader.
-			if a, err := l.askOne(ctx, h.Leader, methodConfirm, nil, again); err == nil && a.led && !l.isOutdated(a) {
+			if a, err := askOne(ctx, l, h.Leader, nodeproto.MethodMetaConfirm, &emptypb.Empty{}, again); err == nil && a.led && !l.isOutdated(a) {
 				l.setLeader(h.Leader)
 			}
 		})

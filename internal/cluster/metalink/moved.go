@@ -108,9 +108,8 @@ func (l *Link) tell(ctx context.Context) {
 func (l *Link) tellNode(ctx context.Context, node quorate.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	return nodeproto.Call(introductionOf(l.whereabouts()), new(nodeproto.Introduction), func(b []byte) ([]byte, error) {
-		return l.cfg.Port.Call(ctx, node, methodMoved, b)
-	})
+	_, err := nodeproto.MethodMetaMoved.Call(ctx, l.cfg.Port, node, introductionOf(l.whereabouts()))
+	return err
 }
 
 // introduce exchanges addresses with the node at each place, in parallel. It passes
@@ -122,13 +121,12 @@ func (l *Link) introduce(ctx context.Context, places []string, note func([]moved
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 			defer cancel()
-			var answer nodeproto.Introduction
-			err := nodeproto.Call(told, &answer, func(b []byte) ([]byte, error) { return l.cfg.Port.CallAddress(ctx, address, methodMoved, b) })
+			answer, err := nodeproto.MethodMetaMoved.CallAddress(ctx, l.cfg.Port, address, told)
 			if err != nil {
 				l.logger.Debug("a node could not be told where this one is", "address", address, "err", err)
 				return
 			}
-			list, err := readIntroduction(&answer)
+			list, err := readIntroduction(answer)
 			if err != nil {
 				l.logger.Warn("another node's addresses are not readable", "address", address, "err", err)
 				return

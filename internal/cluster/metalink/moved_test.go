@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -184,7 +185,7 @@ func TestAnAddressIsDialledOnlyIfItsNodeDoesNotAnswer(t *testing.T) {
 		net, port := l.cfg.Port.(*fakePort).net, &dialCounter{Port: l.cfg.Port}
 		l.cfg.Port = port
 		l.tell(t.Context())
-		if told := net.count(methodMoved); told != 1 || port.dials != 0 {
+		if told := net.count(string(nodeproto.MethodMetaMoved)); told != 1 || port.dials != 0 {
 			t.Errorf("n1 was told %d times over %d new connections, want 1 and 0", told, port.dials)
 		}
 		net.separate("n1", "n2")

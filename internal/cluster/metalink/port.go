@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -14,30 +15,13 @@ import (
 // use. If Call fails and the other node certainly did nothing, the error's chain
 // has a method NotDone() bool that returns true.
 type Port interface {
-	// Call sends a request to a node. CallAddress sends it to whichever node
-	// listens at an address. The caller may reuse the request when they return.
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	CallAddress(ctx context.Context, address, method string, request []byte) ([]byte, error)
-	// Stream requests a stream. It ends with io.EOF, another error, or ctx's error.
-	Stream(ctx context.Context, to quorate.NodeID, method string, request []byte) (recv func() ([]byte, error), err error)
-	// Handle answers requests of members of the cluster. HandleStranger also
-	// answers nodes without a cluster, and answers while this node has none.
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-	HandleStranger(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-	HandleStream(method string, h func(ctx context.Context, from quorate.NodeID, request []byte, send func([]byte) error) error)
+	nodeproto.AddressCaller
+	nodeproto.Peers
+	nodeproto.Handlers
+	// HandleStranger is Handle, but also answers nodes without a cluster, and
+	// answers while this node has none.
+	HandleStranger(method string, h nodeproto.Handler)
 }
-
-// These are the names of the methods.
-const (
-	methodHello     = "meta.hello"
-	methodMoved     = "meta.moved"
-	methodJoin      = "meta.join"
-	methodPropose   = "meta.propose"
-	methodConfirm   = "meta.confirm"
-	methodHeartbeat = "meta.heartbeat"
-	methodSeed      = "meta.seed"
-	methodWatch     = "meta.watch"
-)
 
 // Group is a replica of the metadata group. *raftset.Group implements it.
 type Group interface {

@@ -26,18 +26,18 @@ var errNoReplica = quorate.Errorf(quorate.Unavailable, "this node has no replica
 // handle registers the link's handlers with the port.
 func (l *Link) handle() {
 	p := l.cfg.Port
-	p.HandleStranger(methodJoin, nodeproto.Answer(l.serveJoin))
-	p.Handle(methodPropose, nodeproto.Answer(func(ctx context.Context, from quorate.NodeID, request *nodeproto.ProposeRequest) (*nodeproto.LeaderResponse, error) {
+	p.HandleStranger(nodeproto.MethodMetaJoin.Bind(l.serveJoin))
+	nodeproto.MethodMetaPropose.Handle(p, func(ctx context.Context, from quorate.NodeID, request *nodeproto.ProposeRequest) (*nodeproto.LeaderResponse, error) {
 		if err := l.refuseRemoved(from); err != nil {
 			return nil, err
 		}
 		return l.servePropose(ctx, request.GetCommand())
-	}))
-	p.Handle(methodMoved, nodeproto.Answer(l.serveMoved))
-	p.Handle(methodConfirm, nodeproto.Answer(l.serveConfirm))
-	p.Handle(methodHeartbeat, nodeproto.Answer(l.serveHeartbeat))
-	p.Handle(methodSeed, nodeproto.Answer(l.serveSeed))
-	p.HandleStream(methodWatch, l.serveWatch)
+	})
+	nodeproto.MethodMetaMoved.Handle(p, l.serveMoved)
+	nodeproto.MethodMetaConfirm.Handle(p, l.serveConfirm)
+	nodeproto.MethodMetaHeartbeat.Handle(p, l.serveHeartbeat)
+	nodeproto.MethodMetaSeed.Handle(p, l.serveSeed)
+	nodeproto.MethodMetaWatch.Handle(p, l.serveWatch)
 }
 
 // refuseRemoved returns an error if a node was removed from the cluster. Such a

@@ -22,7 +22,7 @@ type Gate interface {
 	// Admits returns nil if a process is the admitted one of its node. It is called
 	// for each request and each frame, and must be fast.
 	Admits(node quorate.NodeID, process uint64) error
-	// Greet handles nodeproto.MethodGreet, from the moment when the Port opens.
+	// Greet handles nodeproto.MethodNodeGreet, from the moment when the Port opens.
 	Greet(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error)
 }
 
@@ -46,7 +46,7 @@ func (noGate) Greet(context.Context, quorate.NodeID, []byte) ([]byte, error) {
 // hello returns the handshake of a request. to is zero if only the address is known.
 func (p *Port) hello(ctx context.Context, to quorate.NodeID, method string) (h hello, err error) {
 	h = hello{cluster: p.cfg.Cluster(), from: p.cfg.Self, to: to, fromProcess: p.cfg.Gate.Process()}
-	if to == (quorate.NodeID{}) || to == h.from || h.cluster.IsZero() || method == nodeproto.MethodGreet {
+	if to == (quorate.NodeID{}) || to == h.from || h.cluster.IsZero() || method == string(nodeproto.MethodNodeGreet) {
 		return h, nil
 	}
 	if h.toProcess, err = p.cfg.Gate.Await(ctx, to); err != nil {

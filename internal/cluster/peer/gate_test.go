@@ -67,7 +67,7 @@ func TestProtocol32OnlyAdmittedProcessesTalk(t *testing.T) {
 					t.Errorf("the %s ends with %v", what, err)
 				}
 			}
-			if _, err := a.Call(t.Context(), nodeID("b"), nodeproto.MethodGreet, nil); err != nil {
+			if _, err := a.Call(t.Context(), nodeID("b"), string(nodeproto.MethodNodeGreet), nil); err != nil {
 				t.Errorf("a greeting ends with %v", err)
 			}
 		})

@@ -87,7 +87,7 @@ func Open(cfg Config) (*Port, error) {
 		cfg:      cfg,
 		logger:   cfg.Logger,
 		address:  cfg.Listener.Addr().String(),
-		handlers: map[string]handler{nodeproto.MethodGreet: {handle: cfg.Gate.Greet}},
+		handlers: map[string]handler{string(nodeproto.MethodNodeGreet): {handle: cfg.Gate.Greet}},
 		streams:  make(map[string]StreamHandler),
 		nodes:    make(map[quorate.NodeID]*node),
 	}
@@ -100,7 +100,7 @@ func Open(cfg Config) (*Port, error) {
 	p.health = newHealth(p.server)
 	if cfg.TLS != nil {
 		p.renewal = newRenewal(p)
-		p.Handle(methodCertificates, p.renewal.serve)
+		nodeproto.MethodNodeCertificates.Handle(p, p.renewal.serve)
 		p.background.Go(p.renewal.run)
 	}
 	p.background.Go(p.serve)

@@ -11,11 +11,10 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/tlsfiles"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 const (
-	// methodCertificates asks a node for the trust in use, and for the one that waits on its disk.
-	methodCertificates = "node.certificates"
 	// reloadEvery is how often the files of the certificates are read.
 	reloadEvery = 5 * time.Second
 	// trustTimeout is how long a trial waits for the other nodes.
@@ -39,7 +38,7 @@ func newRenewal(p *Port) *renewal {
 	return &renewal{port: p, tls: p.cfg.TLS, requests: make(chan chan<- tlsfiles.Status)}
 }
 
-// trustAnswer is what a node has answered to methodCertificates.
+// trustAnswer is what a node has answered to nodeproto.MethodNodeCertificates.
 type trustAnswer struct {
 	node   quorate.NodeID
 	at     time.Time
@@ -179,7 +178,7 @@ func (r *renewal) askMembers() {
 
 // ask returns a node's answer. If it gives none, ask returns its last one, or the zero answer.
 func (r *renewal) ask(ctx context.Context, node quorate.NodeID) trustAnswer {
-	if body, err := r.port.Call(ctx, node, methodCertificates, nil); err == nil {
+	if body, err := nodeproto.MethodNodeCertificates.Call(ctx, r.port, node, nil); err == nil {
 		if trusts, err := decodeTrusts(body); err == nil {
 			return trustAnswer{node: node, at: time.Now(), trusts: trusts}
 		}
@@ -192,7 +191,7 @@ func (r *renewal) ask(ctx context.Context, node quorate.NodeID) trustAnswer {
 	return trustAnswer{}
 }
 
-// serve answers methodCertificates. It waits for no trial, because that may be waiting for the caller.
+// serve answers nodeproto.MethodNodeCertificates. It waits for no trial, because that may be waiting for the caller.
 func (r *renewal) serve(context.Context, quorate.NodeID, []byte) ([]byte, error) {
 	bundles := []*tlsfiles.Bundle{r.tls.reloader.InUse()}
 	onDisk, err := r.tls.reloader.Read(r.tls.files)

@@ -223,7 +223,7 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 	}
 	h, ok := p.handler(method)
 	// Whoever looks for a cluster knows only addresses, and has greeted nobody.
-	if looks := h.stranger && caller.to == (quorate.NodeID{}); !stranger && !looks && method != nodeproto.MethodGreet {
+	if looks := h.stranger && caller.to == (quorate.NodeID{}); !stranger && !looks && method != string(nodeproto.MethodNodeGreet) {
 		if err := p.admit(caller); err != nil {
 			return nil, err
 		}

@@ -23,7 +23,7 @@ func (t trust) check(b *tlsfiles.Bundle, name string) error {
 	return nil
 }
 
-// encodedTrust is a trust in the answer to methodCertificates. Both fields are concatenated DER.
+// encodedTrust is a trust in the answer to nodeproto.MethodNodeCertificates. Both fields are concatenated DER.
 type encodedTrust struct {
 	Chain []byte `json:"chain"`
 	CAs   []byte `json:"cas"`

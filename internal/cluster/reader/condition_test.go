@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
@@ -19,7 +20,7 @@ import (
 
 // withoutConditions is a way to nodes that reject a condition, as those before format 13 do.
 type withoutConditions struct {
-	router.Peers
+	nodeproto.Peers
 	condition []byte
 }
 
@@ -74,7 +75,7 @@ func TestAlternativesAreReadFromNodesOfBothVersions(t *testing.T) {
 		answer, err := q.Evaluate(t.Context(), plan, kernel.Room{MaxValues: 1e6})
 		require.NoError(t, err)
 		require.Len(t, answer.Series, 3)
-		require.Equal(t, older, r.network.called(router.MethodEvaluate) == 0)
+		require.Equal(t, older, r.network.called(string(nodeproto.MethodSetEvaluate)) == 0)
 		require.NoError(t, q.Close())
 	}
 }

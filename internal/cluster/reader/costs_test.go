@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/tenant/retention"
@@ -18,10 +18,10 @@ import (
 )
 
 // withoutCosts is a way to nodes of an earlier version.
-type withoutCosts struct{ router.Peers }
+type withoutCosts struct{ nodeproto.Peers }
 
 func (p withoutCosts) Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error) {
-	if method == router.MethodCosts {
+	if method == string(nodeproto.MethodSetCosts) {
 		return nil, quorate.Errorf(quorate.Unavailable, "unknown method")
 	}
 	return p.Peers.Call(ctx, to, method, req)

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/promql"
@@ -22,10 +22,10 @@ import (
 var _, _ promql.SeriesCounter = (*Reader)(nil), Reads{}
 
 // withoutCount is a way to nodes that do not know how to count series.
-type withoutCount struct{ router.Peers }
+type withoutCount struct{ nodeproto.Peers }
 
 func (p withoutCount) Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error) {
-	if method == router.MethodCount {
+	if method == string(nodeproto.MethodSetCount) {
 		return nil, quorate.Errorf(quorate.Unavailable, "unknown method")
 	}
 	return p.Peers.Call(ctx, to, method, req)

@@ -22,7 +22,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/remoteread"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/plan"
@@ -280,7 +279,7 @@ func TestNativeHistogramsGoOnlyToNodesThatReadThem(t *testing.T) {
 
 // histogramReader asks for results as an older node does, which may not read histograms.
 type histogramReader struct {
-	router.Peers
+	nodeproto.Peers
 	reads bool
 }
 

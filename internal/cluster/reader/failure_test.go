@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestAWriteThatIsNotUnderstoodIsUnavailable(t *testing.T) {
 	r := newRigOf(t, 2)
 	r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, _ int) error {
-		if method == router.MethodWrite {
+		if method == string(nodeproto.MethodSetWrite) {
 			return overWire(quorate.Errorf(quorate.Invalid, "the node says what nobody understands"))
 		}
 		return nil

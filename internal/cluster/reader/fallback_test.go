@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 // causes has, for each expected reason of a fallback, a regular expression for the queries that may have it.
@@ -99,7 +99,7 @@ func TestAFailedKernelIsReportedAndItsQueryAnswered(t *testing.T) {
 			r, registry := newRigOf(t, 2), prometheus.NewRegistry()
 			r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}, {at(-10), 7}}})
 			r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, _ int) error {
-				if method == router.MethodEvaluate {
+				if method == string(nodeproto.MethodSetEvaluate) {
 					return c.err
 				}
 				return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/cluster/writer"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -69,9 +69,9 @@ func TestOnlyTheLabelsOfNewSeriesEnterTheLog(t *testing.T) {
 func TestKnownSeriesReachAnotherNodeInOneMessage(t *testing.T) {
 	r := newRigWithoutCache(t, 2)
 	calls := func(seconds int64) [2]int {
-		known, plain := r.network.called(router.MethodWriteKnown), r.network.called(router.MethodWrite)
+		known, plain := r.network.called(string(nodeproto.MethodSetWriteKnown)), r.network.called(string(nodeproto.MethodSetWrite))
 		r.mustWrite(t, manySeries(40, at(seconds))[1:]...)
-		return [2]int{r.network.called(router.MethodWriteKnown) - known, r.network.called(router.MethodWrite) - plain}
+		return [2]int{r.network.called(string(nodeproto.MethodSetWriteKnown)) - known, r.network.called(string(nodeproto.MethodSetWrite)) - plain}
 	}
 	r.mustWrite(t, manySeries(40, at(0))...)
 	require.Equal(t, [2]int{2, 0}, calls(1))
@@ -82,7 +82,7 @@ func TestKnownSeriesReachAnotherNodeInOneMessage(t *testing.T) {
 	require.Equal(t, [2]int{2, 0}, calls(3))
 
 	r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, message int) error {
-		if method == router.MethodWriteKnown && message > 0 {
+		if method == string(nodeproto.MethodSetWriteKnown) && message > 0 {
 			return errCut
 		}
 		return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -41,7 +42,7 @@ func TestAWriteToOtherNodesIsAnsweredAsOneHere(t *testing.T) {
 		}
 	}
 	expect(t, away.read(t, named("m")), here.read(t, named("m"))...)
-	if away.network.called(router.MethodWrite) == 0 || away.network.called(router.MethodPin) == 0 {
+	if away.network.called(string(nodeproto.MethodSetWrite)) == 0 || away.network.called(string(nodeproto.MethodSetPin)) == 0 {
 		t.Error("nothing went to other nodes")
 	}
 }
@@ -85,7 +86,7 @@ func TestAWriteWhoseAnswerIsLostIsSentAgain(t *testing.T) {
 	r.network.setHarm(func(_ context.Context, to quorate.NodeID, method string, n int) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if method != router.MethodWrite || n == 0 || lost[to] {
+		if method != string(nodeproto.MethodSetWrite) || n == 0 || lost[to] {
 			return nil
 		}
 		lost[to] = true
@@ -109,7 +110,7 @@ func TestAWriteGivesUpOnANodeThatHangs(t *testing.T) {
 		hung := make(chan struct{})
 		r.network.setHarm(func(ctx context.Context, _ quorate.NodeID, method string, n int) error {
 			hangs := false
-			if method == router.MethodWrite && n == 0 {
+			if method == string(nodeproto.MethodSetWrite) && n == 0 {
 				once.Do(func() { hangs = true })
 			}
 			if !hangs {

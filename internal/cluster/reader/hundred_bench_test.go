@@ -51,7 +51,7 @@ func BenchmarkHundredNodes(b *testing.B) {
 }
 
 // grantingPeers are nodes that give every view that is asked for.
-type grantingPeers struct{ router.Peers }
+type grantingPeers struct{ nodeproto.Peers }
 
 func (grantingPeers) Stream(_ context.Context, _ quorate.NodeID, _ string, _ []byte) (func() ([]byte, error), error) {
 	var views uint32

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
@@ -43,7 +44,7 @@ func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
 				var once sync.Once
 				hangs := make(chan struct{})
 				r.network.setHarm(func(ctx context.Context, to quorate.NodeID, method string, n int) error {
-					if to != hung || method != router.MethodWrite || n != 0 {
+					if to != hung || method != string(nodeproto.MethodSetWrite) || n != 0 {
 						return nil
 					}
 					once.Do(func() { close(hangs) })
@@ -110,19 +111,19 @@ func (r *replicatedRig) silence(node quorate.NodeID, from string) {
 // The rig's own router has no replica of the sets, so no election tells it anything. The time is virtual.
 func TestProtocol27ASilentLeaderCostsANodeWithoutTheSetThreeSecondsAtMost(t *testing.T) {
 	t.Parallel()
-	for _, method := range []string{router.MethodWrite, router.MethodPin, router.MethodSelect} {
+	for _, method := range []string{string(nodeproto.MethodSetWrite), string(nodeproto.MethodSetPin), string(nodeproto.MethodSetSelect)} {
 		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newReplicatedRig(t)
 				require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start)...))
 				r.silence(r.leaderOf(r.sets[0]), method)
 				began, want := time.Now(), 20
-				if method == router.MethodWrite {
+				if method == string(nodeproto.MethodSetWrite) {
 					require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start+1)...))
 					want = 40
 				}
 				n, _, err := r.countBy(r.testNode, quorate.ConsistencyDefault)
-				if method == router.MethodSelect { // promql evaluates such a query again
+				if method == string(nodeproto.MethodSetSelect) { // promql evaluates such a query again
 					require.True(t, queryctx.IsLostView(err), "%v", err)
 					n, _, err = r.countBy(r.testNode, quorate.ConsistencyDefault)
 				}
@@ -155,6 +156,6 @@ func TestABusyNodeKeepsItsViewsWhenAnotherTakesOver(t *testing.T) {
 		next := members[slices.IndexFunc(members, func(m metasvc.Member) bool { return m.Node != busy })]
 		testwait.Until(t, "the lead to be handed over", func() error { return r.groups[busy][r.sets[0]].TransferLeadership(t.Context(), next.Replica) })
 		require.NoError(t, waiting.For(t.Context(), 10*time.Second))
-		require.Positive(t, r.network.called(router.MethodLeads))
+		require.Positive(t, r.network.called(string(nodeproto.MethodSetLeads)))
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/testing/testsize"
 )
@@ -120,10 +120,10 @@ func jsonOf(t *testing.T, ls labels.Labels) []byte {
 }
 
 // withoutList is a way to nodes that do not know how to list series.
-type withoutList struct{ router.Peers }
+type withoutList struct{ nodeproto.Peers }
 
 func (p withoutList) Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (func() ([]byte, error), error) {
-	if method == router.MethodList {
+	if method == string(nodeproto.MethodSetList) {
 		return func() ([]byte, error) { return nil, errors.New("unknown method") }, nil
 	}
 	return p.Peers.Stream(ctx, to, method, req)

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/cluster/writer"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -34,7 +35,7 @@ type fullMeta interface {
 // surroundings are what a test may replace while no request runs.
 type surroundings struct {
 	fullMeta
-	router.Peers
+	nodeproto.Peers
 	router.Links
 }
 
@@ -91,7 +92,7 @@ func (r *rig) newNode(t testing.TB, id quorate.NodeID, networked bool) *testNode
 	if networked {
 		p := r.network.port(id)
 		n.live.Peers = p
-		for _, part := range []interface{ Register(router.Handlers) }{n.router, n.Reader, n.Writer, n.Deleter, n.server} {
+		for _, part := range []interface{ Register(nodeproto.Handlers) }{n.router, n.Reader, n.Writer, n.Deleter, n.server} {
 			part.Register(p)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -32,12 +33,12 @@ func writtenRig(t *testing.T) (r *replicatedRig, follower *testNode) {
 // readsElsewhere reads all samples, and reports whether that pinned a view on another node.
 func (r *replicatedRig) readsElsewhere(by *testNode, c quorate.Consistency, want int) bool {
 	r.t.Helper()
-	before := r.network.called(router.MethodPin)
+	before := r.network.called(string(nodeproto.MethodSetPin))
 	n, warnings, err := r.countBy(by, c)
 	require.NoError(r.t, err)
 	require.Equal(r.t, want, n)
 	require.Equal(r.t, "[]", warnings)
-	return r.network.called(router.MethodPin) > before
+	return r.network.called(string(nodeproto.MethodSetPin)) > before
 }
 
 func TestProtocol24EveryMemberReadsItsOwnReplicas(t *testing.T) {
@@ -97,11 +98,11 @@ func TestSizesAreThoseOfTheLeaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, follower := writtenRig(t)
 		follower.now = func() time.Time { return time.UnixMilli(r.start) }
-		before := r.network.called(router.MethodStats)
+		before := r.network.called(string(nodeproto.MethodSetStats))
 		stats, _, err := follower.Stats(t.Context(), r.tenant, "__name__", 10)
 		require.NoError(t, err)
 		require.EqualValues(t, 20, stats.NumSeries)
-		require.Greater(t, r.network.called(router.MethodStats), before)
+		require.Greater(t, r.network.called(string(nodeproto.MethodSetStats)), before)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/layer"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -89,8 +90,8 @@ func New(c Config) *Reader {
 }
 
 // Register registers the handler of ReadLog on other nodes.
-func (r *Reader) Register(h router.Handlers) {
-	h.Handle(router.MethodLog, r.handleLog)
+func (r *Reader) Register(h nodeproto.Handlers) {
+	nodeproto.MethodSetLog.Handle(h, r.handleLog)
 }
 
 // MaxRemoteBytes returns the present value of Config.MaxRemoteBytes.

@@ -63,7 +63,7 @@ func (r *Reader) readLogOnce(ctx context.Context, tenant quorate.TenantID, set q
 			return nil, failed
 		}
 		var answer *nodeproto.SetResponse
-		answer, _, err = r.router.Forward(ctx, router.MethodLog, router.SetRequest{Set: set, Command: command}, err)
+		answer, _, err = r.router.Forward(ctx, nodeproto.MethodSetLog, router.SetRequest{Set: set, Command: command}, err)
 		part = answer.GetLog()
 	}
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/remoteread"
 	"github.com/quorate/quorate/internal/cluster/replicas"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -74,7 +74,7 @@ func TestAQueryOfANodeThatGoesAwayIsAnErrorAndNeverShort(t *testing.T) {
 		// The connection breaks at each frame in turn.
 		for broken := range 8 {
 			r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, n int) error {
-				if method == router.MethodSelect && n == broken {
+				if method == string(nodeproto.MethodSetSelect) && n == broken {
 					return errCut
 				}
 				return nil
@@ -134,7 +134,7 @@ func TestViewsElsewhereAreLetGo(t *testing.T) {
 	if r.views() != 6 { // three buckets of two shards
 		t.Errorf("%d views are open, want 6", r.views())
 	}
-	if got := r.network.called(router.MethodPin); got != 2 {
+	if got := r.network.called(string(nodeproto.MethodSetPin)); got != 2 {
 		t.Errorf("%d nodes were asked, want 2, once each", got)
 	}
 	if err := q.Close(); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/retry"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -242,11 +242,11 @@ func TestEveryNodeWritesAtTheLeadersAndReadsAllWrites(t *testing.T) {
 		}
 	}
 	// A forward finds its leader at once when it was found before.
-	before := r.network.called(router.MethodWrite)
+	before := r.network.called(string(nodeproto.MethodSetWrite))
 	if err := r.writeBy(r.testNode, manySeries(20, r.start+9)...); err != nil {
 		t.Fatal(err)
 	}
-	if asked := r.network.called(router.MethodWrite) - before; asked != 2 {
+	if asked := r.network.called(string(nodeproto.MethodSetWrite)) - before; asked != 2 {
 		t.Errorf("%d forwards for two sets whose leaders are known, want 2", asked)
 	}
 }

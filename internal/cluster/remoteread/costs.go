@@ -7,15 +7,13 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 )
 
 // Costs asks the other node. It fails if that has an earlier version.
 func (l *Layer) Costs(ctx context.Context, tenant quorate.TenantID, matchers []*labels.Matcher) (cardinality.Costs, error) {
-	var m nodeproto.CostsResponse
-	err := l.call(ctx, router.MethodCosts, &nodeproto.CostsRequest{Window: allTime(l.view, tenant).message(), Matchers: matcherMessages(matchers)}, &m)
+	m, err := call(ctx, l, nodeproto.MethodSetCosts, &nodeproto.CostsRequest{Window: allTime(l.view, tenant).message(), Matchers: matcherMessages(matchers)})
 	if err != nil {
 		if ctx.Err() == nil && quorate.KindOf(err) == quorate.Unavailable {
 			err = fmt.Errorf("node %s cannot count what metrics store; upgrade it if it runs an earlier version: %w", l.node.Name, err)

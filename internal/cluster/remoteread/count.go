@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 )
@@ -19,13 +18,12 @@ func (l *Layer) Count(ctx context.Context, tenant quorate.TenantID, q cardinalit
 	if !l.Knows(q.Matchers) {
 		return l.countSent(ctx, tenant, q)
 	}
-	var m nodeproto.CountResponse
-	err := l.call(ctx, router.MethodCount, &nodeproto.CountRequest{
+	m, err := call(ctx, l, nodeproto.MethodSetCount, &nodeproto.CountRequest{
 		Window: allTime(l.view, tenant).message(), Matchers: matcherMessages(q.Matchers), Label: q.Label, Limit: limitOf(q.Limit),
-	}, &m)
+	})
 	switch {
 	case err == nil:
-		return readPart(&m), nil
+		return readPart(m), nil
 	case ctx.Err() != nil || quorate.KindOf(err) != quorate.Unavailable:
 		return nil, err
 	}

@@ -3,10 +3,7 @@ package remoteread
 import (
 	"context"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
@@ -50,9 +47,5 @@ func (l *Layer) requestResults(ctx context.Context, tenant quorate.TenantID, rea
 	for _, read := range reads {
 		m.Evaluations = append(m.Evaluations, &nodeproto.Evaluation{View: read.Layer.view, Plan: planMessage(read.Plan)})
 	}
-	request, err := proto.Marshal(m)
-	if err != nil {
-		return nil, err
-	}
-	return l.peers.Stream(ctx, l.node, router.MethodEvaluate, request)
+	return nodeproto.MethodSetEvaluate.Call(ctx, l.peers, l.node, m)
 }

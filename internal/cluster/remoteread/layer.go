@@ -29,7 +29,7 @@ import (
 // Layer is a view on another node. It lives as long as the stream that pinned it.
 // The code that opened the stream ends it.
 type Layer struct {
-	peers router.Peers
+	peers nodeproto.Peers
 	node  quorate.NodeID
 	set   *metasvc.ReplicaSet
 	view  uint64
@@ -56,7 +56,7 @@ func (b *Budget) Reset(limit int64) {
 }
 
 // NewLayer returns the layer of a view that Pin has got from a node.
-func NewLayer(peers router.Peers, node quorate.NodeID, set *metasvc.ReplicaSet, view uint64, format quorate.Format, budget *Budget) *Layer {
+func NewLayer(peers nodeproto.Peers, node quorate.NodeID, set *metasvc.ReplicaSet, view uint64, format quorate.Format, budget *Budget) *Layer {
 	return &Layer{peers: peers, node: node, set: set, view: view, format: format, left: budget}
 }
 
@@ -113,7 +113,7 @@ func (l *Layer) Exemplars(ctx context.Context, tenant quorate.TenantID, start, e
 	for _, selector := range seriesfilter.Expand(matchers...) {
 		request.Selectors = append(request.Selectors, &nodeproto.Selector{Matchers: matcherMessages(selector)})
 	}
-	_, err := l.read(ctx, router.MethodExemplars, request, func(b []byte) (int, *nodeproto.End, error) {
+	_, err := readStream(ctx, l, nodeproto.MethodSetExemplars, request, func(b []byte) (int, *nodeproto.End, error) {
 		var m nodeproto.ExemplarsResponse
 		if err := proto.Unmarshal(b, &m); err != nil {
 			return 0, nil, err
@@ -132,22 +132,20 @@ func (l *Layer) Exemplars(ctx context.Context, tenant quorate.TenantID, start, e
 
 // Metadata implements layer.Layer.
 func (l *Layer) Metadata(ctx context.Context, tenant quorate.TenantID, family string) (map[string]metadata.Metadata, error) {
-	var m nodeproto.MetadataResponse
-	err := l.call(ctx, router.MethodMetadata, &nodeproto.MetadataRequest{Window: allTime(l.view, tenant).message(), Family: family}, &m)
+	m, err := call(ctx, l, nodeproto.MethodSetMetadata, &nodeproto.MetadataRequest{Window: allTime(l.view, tenant).message(), Family: family})
 	if err != nil {
 		return nil, err
 	}
-	return readMetadata(&m), nil
+	return readMetadata(m), nil
 }
 
 // Stats implements layer.Layer.
 func (l *Layer) Stats(ctx context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error) {
-	var m nodeproto.StatsResponse
-	err := l.call(ctx, router.MethodStats, &nodeproto.StatsRequest{Window: allTime(l.view, tenant).message(), Label: label, Limit: limitOf(limit)}, &m)
+	m, err := call(ctx, l, nodeproto.MethodSetStats, &nodeproto.StatsRequest{Window: allTime(l.view, tenant).message(), Label: label, Limit: limitOf(limit)})
 	if err != nil {
 		return nil, err
 	}
-	return readStats(&m)
+	return readStats(m)
 }
 
 // AnySeries requests one series without samples. A series whose samples are all deleted
@@ -166,14 +164,14 @@ func (l *Layer) AnySeries(ctx context.Context, tenant quorate.TenantID, matchers
 // Release implements layer.Layer.
 func (l *Layer) Release() {}
 
-// stream opens a stream. Errors of the other node appear when the first element is
+// openStream opens a stream. Errors of the other node appear when the first element is
 // read.
-func (l *Layer) stream(ctx context.Context, method string, req proto.Message) (*elementReader, error) {
+func openStream[Request, Element proto.Message](ctx context.Context, l *Layer, method nodeproto.StreamMethod[Request, Element], req Request) (*elementReader, error) {
 	b, err := proto.Marshal(req)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "ask node %s: %w", l.node.Name, err)
 	}
-	recv, err := l.peers.Stream(ctx, l.node, method, b)
+	recv, err := l.peers.Stream(ctx, l.node, string(method), b)
 	if err != nil {
 		return nil, l.failed(ctx, err)
 	}
@@ -214,22 +212,24 @@ func (l *Layer) failed(ctx context.Context, err error) error {
 }
 
 // call sends a request whose response fits one message.
-func (l *Layer) call(ctx context.Context, method string, req, answer proto.Message) error {
-	return l.failed(ctx, nodeproto.Call(req, answer, func(b []byte) ([]byte, error) {
-		b, err := l.peers.Call(ctx, l.node, method, b)
+func call[Request, Response proto.Message](ctx context.Context, l *Layer, method nodeproto.Method[Request, Response], req Request) (Response, error) {
+	counted := func(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error) {
+		b, err := l.peers.Call(ctx, to, method, request)
 		if err == nil {
 			err = l.take(len(b))
 		}
 		return b, err
-	}))
+	}
+	answer, err := method.Call(ctx, nodeproto.CallerFunc(counted), l.node, req)
+	return answer, l.failed(ctx, err)
 }
 
-// read reads a stream to its end. element processes one element. It returns the number
+// readStream reads a stream to its end. element processes one element. It returns the number
 // of series, values or names in it, and the stream's End if the element has one.
-func (l *Layer) read(ctx context.Context, method string, req proto.Message, element func(b []byte) (count int, end *nodeproto.End, err error)) (annotations.Annotations, error) {
+func readStream[Request, Element proto.Message](ctx context.Context, l *Layer, method nodeproto.StreamMethod[Request, Element], req Request, element func(b []byte) (count int, end *nodeproto.End, err error)) (annotations.Annotations, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	elements, err := l.stream(ctx, method, req)
+	elements, err := openStream(ctx, l, method, req)
 	if err != nil {
 		return nil, err
 	}
@@ -272,7 +272,7 @@ func (q *remoteQuerier) Select(ctx context.Context, _ bool, hints *storage.Selec
 		cancel()
 	}
 	q.mu.Unlock()
-	frames, err := q.layer.stream(ctx, router.MethodSelect, &nodeproto.SelectRequest{
+	frames, err := openStream(ctx, q.layer, nodeproto.MethodSetSelect, &nodeproto.SelectRequest{
 		Window: q.window.message(), Hints: hintsMessage(hints), Matchers: matcherMessages(matchers),
 	})
 	if err != nil {
@@ -300,7 +300,7 @@ func (q *remoteQuerier) labels(ctx context.Context, name string, hints *storage.
 	if hints != nil {
 		req.Limit = limitOf(hints.Limit)
 	}
-	warnings, err = q.layer.read(ctx, router.MethodLabels, req, func(b []byte) (int, *nodeproto.End, error) {
+	warnings, err = readStream(ctx, q.layer, nodeproto.MethodSetLabels, req, func(b []byte) (int, *nodeproto.End, error) {
 		var m nodeproto.LabelsResponse
 		if err := proto.Unmarshal(b, &m); err != nil {
 			return 0, nil, err

@@ -43,11 +43,8 @@ func (l *Layer) List(ctx context.Context, tenant quorate.TenantID, hints *storag
 
 // requestList makes another node send the series of a view.
 func (l *Layer) requestList(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher) *remoteList {
-	request, err := proto.Marshal(&nodeproto.ListRequest{View: l.view, Tenant: uint64(tenant), Matchers: matcherMessages(matchers), Start: mint, End: maxt})
-	if err != nil {
-		return &remoteList{err: err}
-	}
-	recv, err := l.peers.Stream(ctx, l.node, router.MethodList, request)
+	request := &nodeproto.ListRequest{View: l.view, Tenant: uint64(tenant), Matchers: matcherMessages(matchers), Start: mint, End: maxt}
+	recv, err := nodeproto.MethodSetList.Call(ctx, l.peers, l.node, request)
 	return &remoteList{err: err, recv: func() ([]byte, error) {
 		b, err := recv()
 		return b, l.failed(ctx, err)

@@ -6,20 +6,14 @@ import (
 	"errors"
 	"io"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 // Pin asks a node for views. Each call of next returns the answer for one of the sets. The views live
 // until ctx ends.
-func Pin(ctx context.Context, peers router.Peers, node quorate.NodeID, sets []PinSet) (next func() (PinAnswer, error), err error) {
-	request, err := proto.Marshal(pinRequest{sets}.message())
-	if err != nil {
-		return nil, err
-	}
-	recv, err := peers.Stream(ctx, node, router.MethodPin, request)
+func Pin(ctx context.Context, peers nodeproto.Peers, node quorate.NodeID, sets []PinSet) (next func() (PinAnswer, error), err error) {
+	recv, err := nodeproto.MethodSetPin.Call(ctx, peers, node, pinRequest{sets}.message())
 	if err != nil {
 		return nil, err
 	}

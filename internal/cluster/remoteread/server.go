@@ -55,17 +55,17 @@ func NewServer(c Config) *Server {
 }
 
 // Register registers the handlers of all reads.
-func (s *Server) Register(h router.Handlers) {
-	h.HandleStream(router.MethodPin, s.handlePin)
-	h.HandleStream(router.MethodSelect, s.handleSelect)
-	h.HandleStream(router.MethodEvaluate, s.handleEvaluate)
-	h.HandleStream(router.MethodList, s.handleList)
-	h.HandleStream(router.MethodLabels, s.handleLabels)
-	h.HandleStream(router.MethodExemplars, s.handleExemplars)
-	h.Handle(router.MethodMetadata, nodeproto.Answer(s.handleMetadata))
-	h.Handle(router.MethodStats, nodeproto.Answer(s.handleStats))
-	h.Handle(router.MethodCount, nodeproto.Answer(s.handleCount))
-	h.Handle(router.MethodCosts, nodeproto.Answer(s.handleCosts))
+func (s *Server) Register(h nodeproto.Handlers) {
+	nodeproto.MethodSetPin.Handle(h, s.handlePin)
+	nodeproto.MethodSetSelect.Handle(h, s.handleSelect)
+	nodeproto.MethodSetEvaluate.Handle(h, s.handleEvaluate)
+	nodeproto.MethodSetList.Handle(h, s.handleList)
+	nodeproto.MethodSetLabels.Handle(h, s.handleLabels)
+	nodeproto.MethodSetExemplars.Handle(h, s.handleExemplars)
+	nodeproto.MethodSetMetadata.Handle(h, s.handleMetadata)
+	nodeproto.MethodSetStats.Handle(h, s.handleStats)
+	nodeproto.MethodSetCount.Handle(h, s.handleCount)
+	nodeproto.MethodSetCosts.Handle(h, s.handleCosts)
 }
 
 // Close ends the views that other nodes have pinned. Call it before the replicas are closed. It may

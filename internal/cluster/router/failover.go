@@ -2,7 +2,6 @@ package router
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -130,10 +129,10 @@ func (r *Router) askLeads(ctx context.Context, node quorate.NodeID, set quorate.
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	b, err := r.peers.Call(ctx, node, MethodLeads, SetRequest{Set: set}.encode())
+	b, err := nodeproto.MethodSetLeads.Call(ctx, r.peers, node, SetRequest{Set: set}.encode())
 	var answer nodeproto.SetResponse
 	if err != nil || nodeproto.Read(b, &answer) != nil {
-		return false, errors.As(err, new(interface{ NoHandler() bool }))
+		return false, nodeproto.LacksMethod(err)
 	}
 	return answer.GetRefusal() == nil, true
 }

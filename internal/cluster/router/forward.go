@@ -56,7 +56,7 @@ func LeaderIn(err error) quorate.NodeID {
 // answer, another one is asked. A request with an unknown outcome is sent again too,
 // because applying it twice changes nothing. Local is the error that says why this node
 // cannot execute the request itself. resent means that an earlier attempt may have been executed too.
-func (r *Router) Forward(ctx context.Context, method string, req SetRequest, local error) (_ *nodeproto.SetResponse, resent bool, _ error) {
+func (r *Router) Forward(ctx context.Context, method nodeproto.SetMethod, req SetRequest, local error) (_ *nodeproto.SetResponse, resent bool, _ error) {
 	set, err := r.NewestRecord(ctx, req.Set)
 	if err != nil {
 		return nil, false, err
@@ -100,13 +100,13 @@ func (r *Router) LastLeader(set quorate.ReplicaSetID) quorate.NodeID {
 }
 
 // ForwardTo is Forward for a request that only one node understands. It asks no other.
-func (r *Router) ForwardTo(ctx context.Context, node quorate.NodeID, method string, req SetRequest) (*nodeproto.SetResponse, error) {
+func (r *Router) ForwardTo(ctx context.Context, node quorate.NodeID, method nodeproto.SetMethod, req SetRequest) (*nodeproto.SetResponse, error) {
 	return r.forwardOnce(ctx, node, node, method, req.Set, req.encode())
 }
 
 // forwardOnce asks one node, and notes whether it leads. known is the leader that the replica here had
 // heard of before.
-func (r *Router) forwardOnce(ctx context.Context, node, known quorate.NodeID, method string, set quorate.ReplicaSetID, req []byte) (*nodeproto.SetResponse, error) {
+func (r *Router) forwardOnce(ctx context.Context, node, known quorate.NodeID, method nodeproto.SetMethod, set quorate.ReplicaSetID, req []byte) (*nodeproto.SetResponse, error) {
 	asking := succession{router: r, node: node, sets: []quorate.ReplicaSetID{set}}
 	answer, err := r.ask(ctx, node, method, req, func(ctx context.Context) quorate.NodeID {
 		if leader := r.LeaderFromHere(set); leader != (quorate.NodeID{}) && leader != node && leader != known {
@@ -114,7 +114,7 @@ func (r *Router) forwardOnce(ctx context.Context, node, known quorate.NodeID, me
 		}
 		return asking.successor(ctx)
 	})
-	r.forwarded.WithLabelValues(method, ResultLabel(err)).Inc()
+	r.forwarded.WithLabelValues(string(method), ResultLabel(err)).Inc()
 	if err == nil {
 		r.hints.leads(node, set)
 	} else if retry.IsRetriable(err) {
@@ -147,7 +147,7 @@ func (r *Router) NewestRecord(ctx context.Context, id quorate.ReplicaSetID) (*me
 // calls successor, which returns the node that leads instead, or zero if it knows of
 // none. Once another node leads, ask stops waiting, because the old leader is not
 // expected to answer.
-func (r *Router) ask(ctx context.Context, node quorate.NodeID, method string, req []byte, successor func(context.Context) quorate.NodeID) (*nodeproto.SetResponse, error) {
+func (r *Router) ask(ctx context.Context, node quorate.NodeID, method nodeproto.SetMethod, req []byte, successor func(context.Context) quorate.NodeID) (*nodeproto.SetResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, ForwardTimeout)
 	defer cancel()
 	ctx, replace := context.WithCancelCause(ctx)
@@ -163,8 +163,8 @@ func (r *Router) ask(ctx context.Context, node quorate.NodeID, method string, re
 }
 
 // exchange is ask without its timeout.
-func (r *Router) exchange(ctx context.Context, node quorate.NodeID, method string, req []byte) (*nodeproto.SetResponse, error) {
-	answer, err := r.peers.Call(ctx, node, method, req)
+func (r *Router) exchange(ctx context.Context, node quorate.NodeID, method nodeproto.SetMethod, req []byte) (*nodeproto.SetResponse, error) {
+	answer, err := method.Call(ctx, r.peers, node, req)
 	if err != nil {
 		return nil, r.NoAnswer(ctx, node, err)
 	}
@@ -204,6 +204,6 @@ func (r *Router) NoAnswer(ctx context.Context, node quorate.NodeID, err error) e
 
 // Call sends a request without a command to one node's replica of a set, whether it leads or not.
 // It waits as long as ctx allows.
-func (r *Router) Call(ctx context.Context, node quorate.NodeID, method string, set quorate.ReplicaSetID) (*nodeproto.SetResponse, error) {
+func (r *Router) Call(ctx context.Context, node quorate.NodeID, method nodeproto.SetMethod, set quorate.ReplicaSetID) (*nodeproto.SetResponse, error) {
 	return r.exchange(ctx, node, method, SetRequest{Set: set}.encode())
 }

@@ -2,7 +2,6 @@ package router
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"sync"
 	"time"
@@ -11,47 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/metasvc"
-)
-
-// Peers sends requests to other nodes. An error keeps its quorate.ErrorKind across the
-// wire. If no response arrives, the error is Unavailable. The caller may reuse the
-// request's memory when the call has returned.
-type Peers interface {
-	// Call sends a request to a node and returns its response.
-	Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error)
-	// Stream requests messages from a node. recv returns them one after the other, and
-	// io.EOF at the end. The stream lasts until then or until ctx ends.
-	Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (recv func() ([]byte, error), err error)
-}
-
-// Handlers registers the methods that a node serves to others.
-type Handlers interface {
-	// Handle registers h as the handler of a method. The request is valid only during
-	// the call.
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, req []byte) ([]byte, error))
-	// HandleStream registers h as the handler of a method that responds with a stream.
-	// h may reuse a message's memory when send has returned.
-	HandleStream(method string, h func(ctx context.Context, from quorate.NodeID, req []byte, send func([]byte) error) error)
-}
-
-// The methods between nodes; internal/nodeproto/node.proto lists their messages.
-const (
-	MethodWrite      = "set.write"
-	MethodWriteKnown = "set.writeknown"
-	MethodDelete     = "set.delete"
-	MethodCompact    = "set.compact"
-	MethodLeads      = "set.leads"
-	MethodLog        = "set.log"
-	MethodPin        = "set.pin"
-	MethodSelect     = "set.select"
-	MethodLabels     = "set.labels"
-	MethodExemplars  = "set.exemplars"
-	MethodMetadata   = "set.metadata"
-	MethodStats      = "set.stats"
-	MethodCount      = "set.count"
-	MethodCosts      = "set.costs"
-	MethodEvaluate   = "set.evaluate"
-	MethodList       = "set.list"
 )
 
 const (

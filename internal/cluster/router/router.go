@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 // Config configures a Router.
@@ -20,7 +21,7 @@ type Config struct {
 	// sets whose leader is on another node, or that have no replica here. Nil Peers
 	// means a single node.
 	Self  quorate.NodeID
-	Peers Peers
+	Peers nodeproto.Peers
 	// Links knows which other nodes can be reached; nil means all.
 	Links Links
 	// Fitness says which nodes should be asked last; nil means none.
@@ -36,7 +37,7 @@ type Router struct {
 	meta      Meta
 	replicas  *replicas.Registry
 	self      quorate.NodeID
-	peers     Peers // nil for a node alone
+	peers     nodeproto.Peers // nil for a node alone
 	links     Links
 	fitness   fitness.Levels
 	hints     peerHints
@@ -62,15 +63,15 @@ func New(c Config) *Router {
 }
 
 // Register registers the handler that tells other nodes whether this one leads a set.
-func (r *Router) Register(h Handlers) {
-	h.Handle(MethodLeads, r.handleLeads)
+func (r *Router) Register(h nodeproto.Handlers) {
+	nodeproto.MethodSetLeads.Handle(h, r.handleLeads)
 }
 
 // Self returns this node.
 func (r *Router) Self() quorate.NodeID { return r.self }
 
 // Peers returns the connection to the other nodes, or nil on a single node.
-func (r *Router) Peers() Peers { return r.peers }
+func (r *Router) Peers() nodeproto.Peers { return r.peers }
 
 // ResultLabel returns the value of a metric's label "result": ok or error.
 func ResultLabel(err error) string {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/metricuse"
 )
 
@@ -31,7 +32,7 @@ type Config struct {
 	NewNode bool
 	Table   *metricuse.Table
 	Cluster Cluster
-	Peers   Peers
+	Peers   nodeproto.Port
 	// Exhausted reports whether the disk is too full for the files.
 	Exhausted func() bool
 	Now       func() time.Time
@@ -224,7 +225,7 @@ func (k *Keeper) saveHere() func() []byte {
 func (k *Keeper) save(ctx context.Context, timeout time.Duration) bool {
 	encoded, others := k.saveHere(), k.others(k.members)
 	if behind := slices.DeleteFunc(slices.Clone(others), func(node quorate.NodeID) bool { return !k.hasRead(node) || !k.lacks(node) }); len(behind) > 0 {
-		for node := range k.callEach(ctx, behind, timeout, methodPut, encoded()) {
+		for node := range k.callEach(ctx, behind, timeout, nodeproto.MethodUsePut, encoded()) {
 			k.stored[node] = k.header.Saved
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -136,7 +137,7 @@ func (n *node) start() {
 	n.Keeper, n.stop = k, func() {
 		cancel()
 		running.Wait()
-		for _, method := range []string{methodList, methodGet, methodPut} {
+		for _, method := range []string{string(nodeproto.MethodUseList), string(nodeproto.MethodUseGet), string(nodeproto.MethodUsePut)} {
 			n.Handle(method, nil)
 		}
 	}

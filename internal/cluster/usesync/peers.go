@@ -3,31 +3,20 @@ package usesync
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/base/structcodec"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/metricuse"
 )
 
-// The methods between nodes; see docs/format/use.md.
 const (
-	methodList = "use.list"
-	methodGet  = "use.get"
-	methodPut  = "use.put"
-
-	messageVersion  = 1
+	messageVersion  = 1 // see docs/format/use.md
 	listTimeout     = 2 * time.Second
 	transferTimeout = 10 * time.Second
 )
-
-// Peers are the other nodes.
-type Peers interface {
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-}
 
 // AllTenants stands for every tenant.
 const AllTenants quorate.TenantID = 0
@@ -50,11 +39,11 @@ func decode[T any](codec structcodec.Codec[T], data []byte) (message T, err erro
 }
 
 func (k *Keeper) handlePeers() {
-	k.config.Peers.Handle(methodList, func(context.Context, quorate.NodeID, []byte) ([]byte, error) {
+	nodeproto.MethodUseList.Handle(k.config.Peers, func(context.Context, quorate.NodeID, []byte) ([]byte, error) {
 		headers := k.listHere()
 		return listCodec.Append(nil, &headers, messageVersion), nil
 	})
-	k.config.Peers.Handle(methodGet, func(_ context.Context, _ quorate.NodeID, data []byte) ([]byte, error) {
+	nodeproto.MethodUseGet.Handle(k.config.Peers, func(_ context.Context, _ quorate.NodeID, data []byte) ([]byte, error) {
 		request, err := decode(getCodec, data)
 		if err != nil {
 			return nil, err
@@ -65,7 +54,7 @@ func (k *Keeper) handlePeers() {
 		}
 		return s.Encode(), nil
 	})
-	k.config.Peers.Handle(methodPut, func(_ context.Context, from quorate.NodeID, data []byte) ([]byte, error) {
+	nodeproto.MethodUsePut.Handle(k.config.Peers, func(_ context.Context, from quorate.NodeID, data []byte) ([]byte, error) {
 		s, err := metricuse.Decode(data)
 		if err != nil {
 			return nil, err
@@ -103,7 +92,7 @@ func (k *Keeper) get(ctx context.Context, holder quorate.NodeID, r getRequest) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	data, err := k.config.Peers.Call(ctx, holder, methodGet, getCodec.Append(nil, &r, messageVersion))
+	data, err := nodeproto.MethodUseGet.Call(ctx, k.config.Peers, holder, getCodec.Append(nil, &r, messageVersion))
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +102,7 @@ func (k *Keeper) get(ctx context.Context, holder quorate.NodeID, r getRequest) (
 // list returns what each of some other nodes has, as far as they answer.
 func (k *Keeper) list(ctx context.Context, nodes []quorate.NodeID) map[quorate.NodeID][]metricuse.Header {
 	lists := make(map[quorate.NodeID][]metricuse.Header)
-	for node, data := range k.callEach(ctx, nodes, listTimeout, methodList, nil) {
+	for node, data := range k.callEach(ctx, nodes, listTimeout, nodeproto.MethodUseList, nil) {
 		if headers, err := decode(listCodec, data); err == nil { // else it counts as silent
 			lists[node] = headers
 		}
@@ -122,25 +111,13 @@ func (k *Keeper) list(ctx context.Context, nodes []quorate.NodeID) map[quorate.N
 }
 
 // callEach sends a request to nodes in parallel, and returns the answers of those that succeed.
-func (k *Keeper) callEach(ctx context.Context, nodes []quorate.NodeID, timeout time.Duration, method string, request []byte) map[quorate.NodeID][]byte {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var calls sync.WaitGroup
-	var mu sync.Mutex // guards answers
-	answers := make(map[quorate.NodeID][]byte)
-	for _, node := range nodes {
-		calls.Go(func() {
-			answer, err := k.config.Peers.Call(ctx, node, method, request)
-			if err != nil {
-				k.config.Logger.Debug("request about the use of metrics failed", "node", node, "method", method, "err", err)
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			answers[node] = answer
-		})
+func (k *Keeper) callEach(ctx context.Context, nodes []quorate.NodeID, timeout time.Duration, method nodeproto.RawMethod[[]byte, []byte], request []byte) map[quorate.NodeID][]byte {
+	answers, failed := nodeproto.AskEach(ctx, timeout, nodes, func(ctx context.Context, node quorate.NodeID) ([]byte, error) {
+		return method.Call(ctx, k.config.Peers, node, request)
+	})
+	for node, err := range failed {
+		k.config.Logger.Debug("request about the use of metrics failed", "node", node, "method", string(method), "err", err)
 	}
-	calls.Wait()
 	return answers
 }
 

@@ -39,7 +39,7 @@ func (w *Writer) write(ctx context.Context, set quorate.ReplicaSetID, batch []by
 	if !w.router.MayForward(err) {
 		return nil, err
 	}
-	answer, resent, err := w.router.Forward(ctx, router.MethodWrite, router.SetRequest{Set: set, Command: batch}, err)
+	answer, resent, err := w.router.Forward(ctx, nodeproto.MethodSetWrite, router.SetRequest{Set: set, Command: batch}, err)
 	if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func newRig(t testing.TB) *rig {
 }
 
 // acceptingPeers answer that each batch was applied.
-type acceptingPeers struct{ router.Peers }
+type acceptingPeers struct{ nodeproto.Peers }
 
 func (acceptingPeers) Call(_ context.Context, _ quorate.NodeID, _ string, b []byte) ([]byte, error) {
 	var m nodeproto.SetRequest

@@ -86,7 +86,7 @@ func (w *Writer) writeKnown(ctx context.Context, p *part) (_ *wire.BatchResult, 
 	}
 	p.fingerprint(leader.key)
 	p.encodeFingerprinted()
-	answer, err := w.router.ForwardTo(ctx, leader.node, router.MethodWriteKnown, router.SetRequest{Set: p.set, Command: p.encoded})
+	answer, err := w.router.ForwardTo(ctx, leader.node, nodeproto.MethodSetWriteKnown, router.SetRequest{Set: p.set, Command: p.encoded})
 	if err != nil {
 		if !retry.IsRetriable(err) {
 			return nil, false, fmt.Errorf("set %v: %w", p.set, err)

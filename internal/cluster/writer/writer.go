@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/routecache"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
@@ -105,9 +106,9 @@ func New(c Config) *Writer {
 }
 
 // Register registers the handlers of the batches that other nodes forward.
-func (w *Writer) Register(h router.Handlers) {
-	h.Handle(router.MethodWrite, w.handleWrite)
-	h.Handle(router.MethodWriteKnown, w.handleWriteKnown)
+func (w *Writer) Register(h nodeproto.Handlers) {
+	nodeproto.MethodSetWrite.Handle(h, w.handleWrite)
+	nodeproto.MethodSetWriteKnown.Handle(h, w.handleWriteKnown)
 }
 
 // Close stops the background work. Call it after all requests have ended and

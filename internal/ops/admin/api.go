@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/reader"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/metricreport"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
@@ -57,14 +58,6 @@ type Replicas interface {
 	TransferLeadership(ctx context.Context, set quorate.ReplicaSetID, to quorate.ReplicaID) error
 }
 
-// Peers sends requests to other nodes.
-type Peers interface {
-	// Call sends a request to a node and returns its response.
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	// Handle registers a handler for requests of other nodes.
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-}
-
 // Config configures an API. All fields are required.
 type Config struct {
 	// Node is this node.
@@ -73,7 +66,7 @@ type Config struct {
 	Client   *metasvc.Client
 	Metadata MetadataGroup
 	Replicas Replicas
-	Peers    Peers
+	Peers    nodeproto.Port
 	// Costs has what tenants cost this node.
 	Costs *usage.Collector
 	// Metrics reports the cost and use of metrics.

@@ -118,8 +118,7 @@ func (in *inspector) askControl(ctx context.Context, node quorate.NodeID, r cont
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	var answer nodeproto.AdminResponse
-	err := in.ask(ctx, node, methodControl, &nodeproto.ControlRequest{What: r.What, Loop: r.Loop}, &answer)
+	answer, err := nodeproto.MethodNodeControl.Call(ctx, in.peers, node, &nodeproto.ControlRequest{What: r.What, Loop: r.Loop})
 	return answer.GetJson(), err
 }
 

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/query/patternlint"
 	"github.com/quorate/quorate/internal/transfer/forward"
@@ -55,7 +56,7 @@ func (a *forwarderAPI) forwarderErrors(ctx context.Context) map[metasvc.Forwarde
 		of := a.report().Forwarders
 		if f.Node != a.self {
 			of = nil
-			if err := a.cluster.askShown(ctx, f.Node, methodForwards, &emptypb.Empty{}, &of); err != nil {
+			if err := askShown(ctx, a.cluster, f.Node, nodeproto.MethodNodeForwarders, &emptypb.Empty{}, &of); err != nil {
 				a.logger.Debug("how forwarders do is not known", "node", f.Node, "err", err)
 			}
 		}

@@ -58,8 +58,8 @@ func (in *inspector) answerBeats(context.Context, quorate.NodeID, *emptypb.Empty
 func (in *inspector) askBeats(ctx context.Context, node quorate.NodeID) (beats []metasvc.Heartbeat) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	var answer nodeproto.HeardResponse
-	if err := in.ask(ctx, node, methodBeats, &emptypb.Empty{}, &answer); err != nil {
+	answer, err := nodeproto.MethodNodeBeats.Call(ctx, in.peers, node, &emptypb.Empty{})
+	if err != nil {
 		in.logger.Debug("heartbeats are not known", "node", node, "err", err)
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/usage"
 )
 
@@ -42,7 +43,7 @@ func (a *tenantAPI) ledger(r *http.Request) (any, error) {
 		}
 		only = t.ID
 	}
-	answers, missing := askNodes[ledgers](r.Context(), a.cluster, a.cluster.others(), methodLedgers, wrapperspb.UInt64(uint64(only)))
+	answers, missing := askNodes[ledgers](r.Context(), a.cluster, a.cluster.others(), nodeproto.MethodNodeLedgers, wrapperspb.UInt64(uint64(only)))
 	answers = append(answers, a.costs.localLedgers(only))
 	list := []LedgerLine{}
 	for _, t := range a.client.Tenants() {

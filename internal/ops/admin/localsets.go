@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
 
 // LocalSet is one set of this node in the response of GET /api/v1/admin/sets.
@@ -99,7 +100,7 @@ func (a *setAPI) discardUnserved(r *http.Request) (any, error) {
 		return a.discardHere(r.Context())
 	}
 	var done Discarded
-	err = a.cluster.askShown(r.Context(), node, methodDiscard, &emptypb.Empty{}, &done)
+	err = askShown(r.Context(), a.cluster, node, nodeproto.MethodNodeDiscard, &emptypb.Empty{}, &done)
 	return done, err
 }
 

@@ -48,7 +48,7 @@ func (a *queryAPI) clusterQueries(r *http.Request) (any, error) {
 	for _, tenant := range scope.Tenants {
 		request.Tenants = append(request.Tenants, uint64(tenant))
 	}
-	reports, missing := askNodes[querylog.Report](r.Context(), a.cluster, a.cluster.others(), methodQueries, request)
+	reports, missing := askNodes[querylog.Report](r.Context(), a.cluster, a.cluster.others(), nodeproto.MethodNodeQueries, request)
 	all := querylog.Join(append(reports, a.localQueries(request)))
 	if limited {
 		all.Places = querylog.Places{}
@@ -89,7 +89,7 @@ func (a *queryAPI) cancelQuery(r *http.Request) (any, error) {
 		}
 	}
 	others := slices.DeleteFunc(among, func(node quorate.NodeID) bool { return node == a.self })
-	answers, missing := askNodes[[]querylog.Running](r.Context(), a.cluster, others, methodCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
+	answers, missing := askNodes[[]querylog.Running](r.Context(), a.cluster, others, nodeproto.MethodNodeCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
 	if canceled := slices.Concat(answers...); len(canceled) > 0 {
 		return canceled[0], nil
 	}

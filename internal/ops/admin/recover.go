@@ -224,7 +224,7 @@ func (a *recoveryAPI) askRemains(ctx context.Context, set quorate.ReplicaSetID, 
 	if m.Node == a.self {
 		return a.localRemains(ctx, request)
 	}
-	err = a.cluster.askShown(ctx, m.Node, methodRemains, request, &found)
+	err = askShown(ctx, a.cluster, m.Node, nodeproto.MethodNodeRemains, request, &found)
 	return found, err
 }
 

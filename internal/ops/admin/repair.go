@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/types/known/emptypb"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/health"
@@ -330,7 +328,7 @@ func (a *memberAPI) transfer(r *http.Request) (any, error) {
 	case leader.Node == a.self:
 		err = a.handOver(r.Context(), id, replica)
 	default:
-		err = a.cluster.ask(r.Context(), leader.Node, methodTransfer, &nodeproto.TransferRequest{Set: uint64(id), Replica: uint64(replica)}, &emptypb.Empty{})
+		_, err = nodeproto.MethodNodeTransfer.Call(r.Context(), a.cluster.peers, leader.Node, &nodeproto.TransferRequest{Set: uint64(id), Replica: uint64(replica)})
 	}
 	return done, err
 }

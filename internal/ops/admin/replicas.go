@@ -188,11 +188,11 @@ func (r *Replica) learn(known map[metasvc.Member]ReplicaStatus, failed map[quora
 
 // askAllReplicas asks nodes for the state of their replicas.
 func (in *inspector) askAllReplicas(ctx context.Context, nodes map[quorate.NodeID]bool, request *nodeproto.InspectRequest) (map[metasvc.Member]ReplicaStatus, map[quorate.NodeID]error) {
-	answers, failed := askEach(ctx, slices.Collect(maps.Keys(nodes)), func(ctx context.Context, node quorate.NodeID) (list []ReplicaStatus, err error) {
+	answers, failed := nodeproto.AskEach(ctx, askTimeout, slices.Collect(maps.Keys(nodes)), func(ctx context.Context, node quorate.NodeID) (list []ReplicaStatus, err error) {
 		if node == in.self {
 			return in.replicaStatuses(request), nil
 		}
-		err = in.askShown(ctx, node, methodReplicas, request, &list)
+		err = askShown(ctx, in, node, nodeproto.MethodNodeReplicas, request, &list)
 		return list, err
 	})
 	known := make(map[metasvc.Member]ReplicaStatus)
@@ -306,6 +306,6 @@ func (a *setAPI) askChecksums(ctx context.Context, node quorate.NodeID, set quor
 	if node == a.self {
 		return a.localChecksums(ctx, set)
 	}
-	err = a.cluster.askShown(ctx, node, methodChecksums, &nodeproto.InspectRequest{Set: uint64(set)}, &list)
+	err = askShown(ctx, a.cluster, node, nodeproto.MethodNodeChecksums, &nodeproto.InspectRequest{Set: uint64(set)}, &list)
 	return list, err
 }

@@ -121,7 +121,7 @@ func (a *stopAPI) okToStop(r *http.Request) (any, error) {
 		asking, cancel := context.WithTimeout(ctx, mayStopTimeout)
 		defer cancel()
 		var verdict StopVerdict
-		if a.cluster.askShown(asking, node, methodMayStop, &nodeproto.MayStopRequest{Reserve: true}, &verdict) == nil {
+		if askShown(asking, a.cluster, node, nodeproto.MethodNodeMayStop, &nodeproto.MayStopRequest{Reserve: true}, &verdict) == nil {
 			return verdict, nil
 		}
 		// No verdict counts on a node that does not answer, so it needs no reservation.
@@ -159,11 +159,11 @@ func (a *stopAPI) judgeStop(ctx context.Context, node quorate.NodeID) StopVerdic
 
 // standings returns the standing of each node that answers, by the text of its ID.
 func (a *stopAPI) standings(ctx context.Context, m *metasvc.Map) map[string]standing {
-	answers, _ := askEach(ctx, nodesOf(m), func(ctx context.Context, node quorate.NodeID) (s standing, err error) {
+	answers, _ := nodeproto.AskEach(ctx, askTimeout, nodesOf(m), func(ctx context.Context, node quorate.NodeID) (s standing, err error) {
 		if node == a.self {
 			return a.standing(ctx), nil
 		}
-		err = a.cluster.askShown(ctx, node, methodStanding, &emptypb.Empty{}, &s)
+		err = askShown(ctx, a.cluster, node, nodeproto.MethodNodeStanding, &emptypb.Empty{}, &s)
 		return s, err // after an error, the verdict names the node
 	})
 	all := make(map[string]standing)

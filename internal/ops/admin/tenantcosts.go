@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -178,7 +179,7 @@ func (tc *tenantCosts) clusterCosts(ctx context.Context) (map[quorate.TenantID]T
 // gatherCosts returns the sums over all nodes that answer, and why the others do not.
 func (tc *tenantCosts) gatherCosts(ctx context.Context) (total map[quorate.TenantID]TenantCost, missing map[quorate.NodeID]error) {
 	total = tc.localCosts()
-	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, tc.cluster, tc.cluster.others(), methodCosts, &emptypb.Empty{})
+	answers, missing := askNodes[map[quorate.TenantID]TenantCost](ctx, tc.cluster, tc.cluster.others(), nodeproto.MethodNodeCosts, &emptypb.Empty{})
 	for _, costs := range answers {
 		for id, c := range costs {
 			sum := total[id]

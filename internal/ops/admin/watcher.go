@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/placement"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/registry"
@@ -210,7 +211,7 @@ func (w *watcher) remember(ctx context.Context) {
 	for _, node := range w.cluster.others() {
 		var memory problems.Memory
 		asking, cancel := context.WithTimeout(ctx, askTimeout)
-		err := w.cluster.askShown(asking, node, methodMemory, &emptypb.Empty{}, &memory)
+		err := askShown(asking, w.cluster, node, nodeproto.MethodNodeMemory, &emptypb.Empty{}, &memory)
 		cancel()
 		if err == nil {
 			w.memory.Adopt(memory)

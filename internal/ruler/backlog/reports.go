@@ -2,7 +2,6 @@ package backlog
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -10,7 +9,6 @@ import (
 )
 
 const (
-	methodBacklog = "rules.backlog"
 	// exchangeTimeout bounds the wait for other nodes. Their answers must be younger than minOutage then.
 	exchangeTimeout = time.Second
 	// reportLifetime is how long the holds of a node outlive it, while its senders look for another.
@@ -84,28 +82,20 @@ func (w *Watcher) noteServed(served time.Time) {
 }
 
 func (w *Watcher) handleReports() {
-	w.config.Peers.Handle(methodBacklog, nodeproto.Answer(func(_ context.Context, from quorate.NodeID, r *nodeproto.BacklogReport) (*nodeproto.BacklogReport, error) {
+	nodeproto.MethodRulesBacklog.Handle(w.config.Peers, func(_ context.Context, from quorate.NodeID, r *nodeproto.BacklogReport) (*nodeproto.BacklogReport, error) {
 		w.receive(from, r)
 		return w.report(), nil
-	}))
+	})
 }
 
 // exchange swaps reports with all nodes that answer. Those of 0.5.0 do not.
 func (w *Watcher) exchange(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
-	defer cancel()
 	// Counted from before the call, a time that nodes pass back and forth never advances.
 	asked, own := wallClock(), w.report()
-	var calls sync.WaitGroup
-	for _, node := range w.config.Others() {
-		calls.Go(func() {
-			answer := new(nodeproto.BacklogReport)
-			err := nodeproto.Call(own, answer, func(b []byte) ([]byte, error) { return w.config.Peers.Call(ctx, node, methodBacklog, b) })
-			if err == nil {
-				w.receive(node, answer)
-				w.noteServed(timeOf(answer.GetServed(), asked))
-			}
-		})
-	}
-	calls.Wait()
+	nodeproto.ForEach(ctx, exchangeTimeout, w.config.Others(), func(ctx context.Context, node quorate.NodeID) {
+		if answer, err := nodeproto.MethodRulesBacklog.Call(ctx, w.config.Peers, node, own); err == nil {
+			w.receive(node, answer)
+			w.noteServed(timeOf(answer.GetServed(), asked))
+		}
+	})
 }

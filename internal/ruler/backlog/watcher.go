@@ -11,13 +11,8 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
 )
-
-// Peers are the other nodes.
-type Peers interface {
-	Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error)
-	Handle(method string, h func(ctx context.Context, from quorate.NodeID, request []byte) ([]byte, error))
-}
 
 // Config has the parts of a node that a Watcher uses. The functions are called concurrently.
 type Config struct {
@@ -29,7 +24,7 @@ type Config struct {
 	Ready func() bool
 	// Others returns the other nodes of the cluster.
 	Others func() []quorate.NodeID
-	Peers  Peers
+	Peers  nodeproto.Port
 	Logger *slog.Logger
 }
 

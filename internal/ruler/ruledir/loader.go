@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ruler"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -37,7 +38,7 @@ type Config struct {
 	Tenants   ruler.Tenants
 	Permit    ruler.Permit
 	Self      quorate.NodeID
-	Peers     ruler.Peers
+	Peers     nodeproto.Port
 	// Leads reports whether this node leads the metadata group.
 	Leads func() bool
 

@@ -2,7 +2,6 @@ package ruledir
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,43 +13,33 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-const (
-	// methodDigest asks a node for Status.Digest.
-	methodDigest = "rules.digest"
-	voteTimeout  = 2 * time.Second
-)
+const voteTimeout = 2 * time.Second
 
 func (l *Loader) handleVotes() {
-	l.config.Peers.Handle(methodDigest, nodeproto.Answer(func(context.Context, quorate.NodeID, *emptypb.Empty) (*wrapperspb.StringValue, error) {
+	nodeproto.MethodRulesDigest.Handle(l.config.Peers, func(context.Context, quorate.NodeID, *emptypb.Empty) (*wrapperspb.StringValue, error) {
 		return wrapperspb.String(l.Status().Digest), nil
-	}))
+	})
 }
 
 // majorityHas reports whether more than half of all nodes have this node's files. Nodes that do not
 // answer count against them, and so do earlier versions.
 func (l *Loader) majorityHas(ctx context.Context, digest string) bool {
-	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
-	defer cancel()
-	var nodes int64
-	var votes atomic.Int64
-	var asked sync.WaitGroup
+	var nodes []quorate.NodeID
 	for _, n := range l.config.Metadata.Map().Nodes() {
-		if n.State == metasvc.NodeRemoved {
-			continue
+		if n.State != metasvc.NodeRemoved {
+			nodes = append(nodes, n.ID)
 		}
-		nodes++
-		asked.Go(func() {
-			if n.ID == l.config.Self || l.has(ctx, n.ID, digest) {
-				votes.Add(1)
-			}
-		})
 	}
-	asked.Wait()
-	return 2*votes.Load() > nodes
+	var votes atomic.Int64
+	nodeproto.ForEach(ctx, voteTimeout, nodes, func(ctx context.Context, node quorate.NodeID) {
+		if node == l.config.Self || l.has(ctx, node, digest) {
+			votes.Add(1)
+		}
+	})
+	return 2*int(votes.Load()) > len(nodes)
 }
 
 func (l *Loader) has(ctx context.Context, node quorate.NodeID, digest string) bool {
-	var answer wrapperspb.StringValue
-	err := nodeproto.Call(&emptypb.Empty{}, &answer, func(b []byte) ([]byte, error) { return l.config.Peers.Call(ctx, node, methodDigest, b) })
+	answer, err := nodeproto.MethodRulesDigest.Call(ctx, l.config.Peers, node, &emptypb.Empty{})
 	return err == nil && answer.GetValue() == digest
 }

@@ -12,10 +12,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// methodUnknown asks a replica which series it does not have; internal/nodeproto/node.proto
-// lists the messages.
-const methodUnknown = "series.unknown"
-
 // NotBefore returns the positions of the series that the bucket before a set's does not have.
 func (s *Memory) NotBefore(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID, series [][]byte) ([]int, error) {
 	before, err := s.bucketBefore(ctx, id, tenant)
@@ -91,13 +87,8 @@ func (s *Memory) askUnknown(ctx context.Context, set *metasvc.ReplicaSet, reques
 		if node == s.config.Self {
 			continue
 		}
-		answer = new(nodeproto.UnknownResponse)
-		failed := nodeproto.Call(request, answer, func(b []byte) ([]byte, error) {
-			ctx, cancel := context.WithTimeout(ctx, returnTimeout)
-			defer cancel()
-			return s.config.Port.Call(ctx, node, methodUnknown, b)
-		})
-		if failed == nil {
+		var failed error
+		if answer, failed = nodeproto.MethodSeriesUnknown.Call(ctx, impatient(s.config.Port), node, request); failed == nil {
 			err = nil
 			break
 		}

@@ -79,8 +79,7 @@ func (s *shares) countAtLeader(ctx context.Context, set quorate.ReplicaSetID, te
 		if node == s.config.Self {
 			answer, err = s.countHere(ctx, node, request)
 		} else {
-			answer = new(nodeproto.LabelSetsResponse)
-			err = nodeproto.Call(request, answer, s.caller(ctx, node, methodCount))
+			answer, err = nodeproto.MethodSeriesLabelSets.Call(ctx, impatient(s.config.Port), node, request)
 		}
 		if err == nil {
 			break

@@ -21,10 +21,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// methodMemory asks a node for the memory of its series; internal/nodeproto/node.proto lists
-// the messages.
-const methodMemory = "series.memory"
-
 // largestLasts is how long the tenant with the most series is not searched again.
 const largestLasts = time.Second
 
@@ -50,8 +46,8 @@ type largestTenant struct {
 // returns the size of the route caches.
 func (s *Memory) Serve(routeBytes func() int64) {
 	s.routeBytes = routeBytes
-	s.config.Port.Handle(methodMemory, nodeproto.Answer(s.answer))
-	s.config.Port.Handle(methodUnknown, nodeproto.Answer(s.answerUnknown))
+	nodeproto.MethodSeriesMemory.Handle(s.config.Port, s.answer)
+	nodeproto.MethodSeriesUnknown.Handle(s.config.Port, s.answerUnknown)
 }
 
 // Run follows the memory of the other nodes until the context ends.
@@ -129,8 +125,8 @@ func (s *Memory) answer(context.Context, quorate.NodeID, *nodeproto.MemoryReques
 
 // Ask returns the usage of another node. A node of an older version does not answer.
 func (s *Memory) Ask(ctx context.Context, node quorate.NodeID) (serieslimit.Usage, error) {
-	var m nodeproto.MemoryResponse
-	if err := nodeproto.Call(&nodeproto.MemoryRequest{}, &m, func(b []byte) ([]byte, error) { return s.config.Port.Call(ctx, node, methodMemory, b) }); err != nil {
+	m, err := nodeproto.MethodSeriesMemory.Call(ctx, s.config.Port, node, &nodeproto.MemoryRequest{})
+	if err != nil {
 		return serieslimit.Usage{}, err
 	}
 	u := serieslimit.Usage{Limit: int64(m.GetLimitBytes()), RouteBytes: int64(m.GetRouteBytes()), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}

@@ -19,14 +19,6 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// The methods between nodes for limits of active series; internal/nodeproto/node.proto lists
-// their messages.
-const (
-	methodBorrow = "series.borrow"
-	methodReturn = "series.return"
-	methodCount  = "series.label_sets"
-)
-
 // labelSetsFormat is the first format in which no node takes a label set's share for the tenant's.
 const labelSetsFormat quorate.Format = 13
 
@@ -64,7 +56,7 @@ func New(c Config) (*serieslimit.Keeper, *Memory, Tenants) {
 	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: c.Now, Memory: memory.gate}
 	s.keeper.CutOff = func() bool { return !c.Meta.Client.MapCurrent() }
 	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: c.Now}
-	c.Port.Handle(methodBorrow, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
+	nodeproto.MethodSeriesBorrow.Handle(c.Port, func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
 		share, err := s.lend(ctx, serieslimit.Loan{
 			Set: quorate.ReplicaSetID(r.GetSet()), Term: r.GetSetTerm(), Quota: quotaOf(r), Active: int(r.GetActive()), Wanted: int(r.GetWanted()),
 		})
@@ -72,13 +64,13 @@ func New(c Config) (*serieslimit.Keeper, *Memory, Tenants) {
 			return &nodeproto.BorrowResponse{Unshared: true}, nil
 		}
 		return &nodeproto.BorrowResponse{Share: uint64(share.Series), Version: versionMessage(share.Version)}, err
-	}))
-	c.Port.Handle(methodReturn, nodeproto.Answer(func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReturnRequest) (*nodeproto.ReturnResponse, error) {
+	})
+	nodeproto.MethodSeriesReturn.Handle(c.Port, func(ctx context.Context, _ quorate.NodeID, r *nodeproto.ReturnRequest) (*nodeproto.ReturnResponse, error) {
 		version := serieslimit.Version{Term: r.GetVersion().GetTerm(), Change: r.GetVersion().GetChange()}
 		active, term, err := s.giveBack(ctx, quorate.ReplicaSetID(r.GetSet()), quotaOf(r), version)
 		return &nodeproto.ReturnResponse{Active: uint64(active), SetTerm: term}, err
-	}))
-	c.Port.Handle(methodCount, nodeproto.Answer(s.countHere))
+	})
+	nodeproto.MethodSeriesLabelSets.Handle(c.Port, s.countHere)
 	return s.keeper, memory, Tenants{s}
 }
 
@@ -118,11 +110,10 @@ func (s *shares) borrow(ctx context.Context, loan serieslimit.Loan) (serieslimit
 	case s.config.Self:
 		return s.lend(ctx, loan)
 	}
-	var answer nodeproto.BorrowResponse
-	err := nodeproto.Call(&nodeproto.BorrowRequest{
+	answer, err := nodeproto.MethodSeriesBorrow.Call(ctx, s.config.Port, leader, &nodeproto.BorrowRequest{
 		Set: uint64(loan.Set), SetTerm: loan.Term, Tenant: uint64(loan.Quota.Tenant), LabelSet: loan.Quota.LabelSet,
 		Active: uint64(loan.Active), Wanted: uint64(loan.Wanted),
-	}, &answer, func(b []byte) ([]byte, error) { return s.config.Port.Call(ctx, leader, methodBorrow, b) })
+	})
 	if err == nil && answer.GetUnshared() {
 		err = serieslimit.ErrUnshared
 	}
@@ -197,8 +188,8 @@ func (s *shares) takeBack(ctx context.Context, set quorate.ReplicaSetID, quota s
 		if node == s.config.Self {
 			active, term, err = s.giveBack(ctx, set, quota, version)
 		} else {
-			var answer nodeproto.ReturnResponse
-			err = nodeproto.Call(request, &answer, s.caller(ctx, node, methodReturn))
+			var answer *nodeproto.ReturnResponse
+			answer, err = nodeproto.MethodSeriesReturn.Call(ctx, impatient(s.config.Port), node, request)
 			active, term = int(answer.GetActive()), answer.GetSetTerm()
 		}
 		if err == nil {
@@ -208,12 +199,12 @@ func (s *shares) takeBack(ctx context.Context, set quorate.ReplicaSetID, quota s
 	return 0, 0, err
 }
 
-// caller returns a call to a node that may lead a set.
-func (s *shares) caller(ctx context.Context, node quorate.NodeID, method string) func([]byte) ([]byte, error) {
-	return func(request []byte) ([]byte, error) {
+// impatient limits each call to returnTimeout, so that there is time to ask a set's next member.
+func impatient(port nodeproto.Caller) nodeproto.CallerFunc {
+	return func(ctx context.Context, node quorate.NodeID, method string, request []byte) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 		defer cancel()
-		return s.config.Port.Call(ctx, node, method, request)
+		return port.Call(ctx, node, method, request)
 	}
 }
 

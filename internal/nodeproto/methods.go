@@ -1,0 +1,82 @@
+package nodeproto
+
+import (
+	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+)
+
+// The methods between nodes. Older releases use the same names, so a name never changes. A test
+// writes the list in docs/format/rpc.md from this file.
+const (
+	MethodNodeGreet        Method[*Greeting, *Greeting] = "node.greet" // any process of a node may call it
+	MethodNodeProbe        Method[*Probe, *Probe]       = "node.probe"
+	MethodNodeCertificates RawMethod[[]byte, []byte]    = "node.certificates" // the trust in use, and the one that waits on disk
+
+	MethodMetaHello     Method[*HelloRequest, *HelloResponse]       = "meta.hello"
+	MethodMetaJoin      Method[*JoinRequest, *LeaderResponse]       = "meta.join"
+	MethodMetaPropose   Method[*ProposeRequest, *LeaderResponse]    = "meta.propose"
+	MethodMetaConfirm   Method[*emptypb.Empty, *LeaderResponse]     = "meta.confirm"
+	MethodMetaHeartbeat Method[*Heartbeat, *LeaderResponse]         = "meta.heartbeat"
+	MethodMetaMoved     Method[*Introduction, *Introduction]        = "meta.moved"
+	MethodMetaSeed      Method[*emptypb.Empty, *SeedResponse]       = "meta.seed"
+	MethodMetaWatch     StreamMethod[*WatchRequest, *WatchResponse] = "meta.watch"
+
+	MethodSetSeed    Method[*ReplicaRequest, *SeedResponse]       = "set.seed"
+	MethodSetReady   Method[*ReplicaRequest, *ReadyResponse]      = "set.ready"
+	MethodSetSealed  Method[*ReplicaRequest, *SealedFileResponse] = "set.sealed"
+	MethodSetFile    StreamMethod[*FileRequest, *FilePiece]       = "set.file"
+	MethodSetCompare StreamMethod[*CompareRequest, *CompareStep]  = "set.compare"
+	MethodSetVerdict Method[*VerdictRequest, *emptypb.Empty]      = "set.verdict"
+	MethodNodeSpace  Method[*emptypb.Empty, *SpaceResponse]       = "node.space"
+
+	MethodSetWrite      RawMethod[*SetRequest, *SetResponse]                = "set.write"
+	MethodSetWriteKnown RawMethod[*SetRequest, *SetResponse]                = "set.writeknown"
+	MethodSetDelete     RawMethod[*SetRequest, *SetResponse]                = "set.delete"
+	MethodSetCompact    RawMethod[*SetRequest, *SetResponse]                = "set.compact"
+	MethodSetLeads      RawMethod[*SetRequest, *SetResponse]                = "set.leads"
+	MethodSetLog        RawMethod[*SetRequest, *SetResponse]                = "set.log"
+	MethodSetPin        StreamMethod[*PinRequest, *PinResponse]             = "set.pin"
+	MethodSetSelect     StreamMethod[*SelectRequest, *SelectResponse]       = "set.select"
+	MethodSetLabels     StreamMethod[*LabelsRequest, *LabelsResponse]       = "set.labels"
+	MethodSetExemplars  StreamMethod[*ExemplarsRequest, *ExemplarsResponse] = "set.exemplars"
+	MethodSetEvaluate   StreamMethod[*EvaluateRequest, *EvaluateResponse]   = "set.evaluate"
+	MethodSetList       StreamMethod[*ListRequest, *ListResponse]           = "set.list"
+	MethodSetMetadata   Method[*MetadataRequest, *MetadataResponse]         = "set.metadata"
+	MethodSetStats      Method[*StatsRequest, *StatsResponse]               = "set.stats"
+	MethodSetCount      Method[*CountRequest, *CountResponse]               = "set.count"
+	MethodSetCosts      Method[*CostsRequest, *CostsResponse]               = "set.costs"
+
+	MethodSeriesBorrow    Method[*BorrowRequest, *BorrowResponse]                 = "series.borrow"
+	MethodSeriesReturn    Method[*ReturnRequest, *ReturnResponse]                 = "series.return"
+	MethodSeriesLabelSets Method[*LabelSetsRequest, *LabelSetsResponse]           = "series.label_sets"
+	MethodSeriesMemory    Method[*MemoryRequest, *MemoryResponse]                 = "series.memory"
+	MethodSeriesUnknown   Method[*UnknownRequest, *UnknownResponse]               = "series.unknown" // which series a replica does not have
+	MethodRulesList       Method[*RulesRequest, *RulesResponse]                   = "rules.list"
+	MethodRulesBacklog    Method[*BacklogReport, *BacklogReport]                  = "rules.backlog"
+	MethodRulesDigest     Method[*emptypb.Empty, *wrapperspb.StringValue]         = "rules.digest"   // ruledir.Status.Digest
+	MethodRulesRecorded   Method[*wrapperspb.UInt64Value, *wrapperspb.Int64Value] = "rules.recorded" // the first evaluation that a group has yet to record
+	MethodUseList         RawMethod[[]byte, []byte]                               = "use.list"
+	MethodUseGet          RawMethod[[]byte, []byte]                               = "use.get"
+	MethodUsePut          RawMethod[[]byte, []byte]                               = "use.put"
+	MethodArchiveUpload   Method[*UploadRequest, *UploadResponse]                 = "archive.upload"
+	MethodArchiveBackup   Method[*BackupRequest, *AdminResponse]                  = "archive.backup"
+	MethodArchiveCheck    Method[*CheckRequest, *AdminResponse]                   = "archive.check"
+
+	MethodNodeBeats       Method[*emptypb.Empty, *HeardResponse]          = "node.beats"
+	MethodNodeTransfer    Method[*TransferRequest, *emptypb.Empty]        = "node.transfer"
+	MethodNodeChecksums   Method[*InspectRequest, *AdminResponse]         = "node.checksums"
+	MethodNodeReplicas    Method[*InspectRequest, *AdminResponse]         = "node.replicas"
+	MethodNodeRemains     Method[*ReplicaRequest, *AdminResponse]         = "node.remains"
+	MethodNodeControl     Method[*ControlRequest, *AdminResponse]         = "node.control"
+	MethodNodeCosts       Method[*emptypb.Empty, *AdminResponse]          = "node.costs"
+	MethodNodeLedgers     Method[*wrapperspb.UInt64Value, *AdminResponse] = "node.ledgers"
+	MethodNodeVitals      Method[*VitalsRequest, *AdminResponse]          = "node.vitals"
+	MethodNodeForwarders  Method[*emptypb.Empty, *AdminResponse]          = "node.forwarders"
+	MethodNodeReport      Method[*emptypb.Empty, *AdminResponse]          = "node.report"
+	MethodNodeMemory      Method[*emptypb.Empty, *AdminResponse]          = "node.memory"
+	MethodNodeStanding    Method[*emptypb.Empty, *AdminResponse]          = "node.standing"
+	MethodNodeMayStop     Method[*MayStopRequest, *AdminResponse]         = "node.maystop"
+	MethodNodeQueries     Method[*QueriesRequest, *AdminResponse]         = "node.queries"
+	MethodNodeCancelQuery Method[*CancelQueryRequest, *AdminResponse]     = "node.cancelquery"
+	MethodNodeDiscard     Method[*emptypb.Empty, *AdminResponse]          = "node.discard"
+)
