@@ -4,7 +4,8 @@
 #   benchmarks/run-scenarios.sh fleet months
 #
 # Without names, it runs four short ones. It builds VictoriaMetrics and installs
-# MinIO where a scenario needs them. "explosion" needs root. "day" takes hours, and writes to ./day.
+# MinIO and node_exporter where a scenario needs them. "explosion" needs root.
+# "node-exporter" takes over half an hour. "day" takes hours, and writes to ./day.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -21,6 +22,9 @@ for name in "${@:-restart beside-queries cluster-write cluster-idle}"; do
 		elif [ "$scenario" = cold ] || [ "$scenario" = archive-write ]; then
 			[ -n "${QUORATE_MINIO:-}" ] || tools/minio/install.sh "$tmp"
 			more=(--minio "${QUORATE_MINIO:-$tmp/minio/bin/minio}")
+		elif [ "$scenario" = node-exporter ]; then
+			[ -n "${QUORATE_NODE_EXPORTER:-}" ] || tools/node-exporter/install.sh "$tmp"
+			more=(--exporter "${QUORATE_NODE_EXPORTER:-$tmp/node_exporter}")
 		fi
 		"$tmp/scenarios" --quorate "$tmp/quorate" --dir "$tmp" "$scenario" ${more[@]+"${more[@]}"}
 		echo

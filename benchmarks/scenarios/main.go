@@ -42,6 +42,7 @@ type commandLine struct {
 	BesideQueries besideQueries `cmd:"" help:"Latencies of writes beside broad queries."`
 
 	RealPace     realPace     `cmd:"" help:"What the writes of a real Prometheus cost, beside VictoriaMetrics."`
+	NodeExporter nodeExporter `cmd:"" help:"VictoriaMetrics' own benchmark: vmagent scrapes a node_exporter as many targets, and vmalert asks."`
 	ClusterWrite clusterWrite `cmd:"" help:"W1 on a cluster of three nodes."`
 	ScaleOut     scaleOut     `cmd:"" help:"What the same series cost a node of three, and a node of nine."`
 	ClusterIdle  clusterIdle  `cmd:"" help:"What Raft groups cost a cluster of three nodes that does nothing."`

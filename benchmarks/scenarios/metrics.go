@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
@@ -25,16 +26,15 @@ func (s *server) metrics(ctx context.Context) (map[string]*dto.MetricFamily, err
 	return families, nil
 }
 
-// sum adds up the metrics of a family, or those of them with a label of a
-// value: values, and of histograms the number of observations.
-func sum(family *dto.MetricFamily, value string) (total float64) {
+// sum adds up the metrics of a family that have a label of each value: their values, and of
+// histograms the number of observations. An empty value selects all.
+func sum(family *dto.MetricFamily, values ...string) (total float64) {
 	for _, m := range family.GetMetric() {
-		counted := value == ""
-		for _, label := range m.GetLabel() {
-			counted = counted || label.GetValue() == value
+		lacks := func(value string) bool {
+			return value != "" && !slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetValue() == value })
 		}
-		if counted {
-			total += m.GetCounter().GetValue() + m.GetGauge().GetValue() + float64(m.GetHistogram().GetSampleCount())
+		if !slices.ContainsFunc(values, lacks) {
+			total += m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue() + float64(m.GetHistogram().GetSampleCount())
 		}
 	}
 	return total
