@@ -17,7 +17,7 @@ type fleet struct {
 
 	Pods        int      `default:"1000" help:"Pods at a time, in multiples of 20."`
 	Hours       int      `default:"80" help:"Hours of samples, one a minute."`
-	Ranges      []string `default:"1,night,12,72" help:"The hours that the dashboards show. night is the hour around the last midnight."`
+	Ranges      []string `default:"1,night,12,72" help:"The hours that the dashboards show. night is the hour around the last midnight, and sealed-12 is 12 hours that end a day earlier."`
 	MemoryBytes string   `placeholder:"SIZE" help:"The setting memory_bytes of each node of Quorate."`
 	Panels      string   `placeholder:"FILE" help:"Other panels and variables, in the format of fleetpanels.txt."`
 	Times       int      `default:"21" help:"How often a query is asked, at most."`
@@ -26,6 +26,7 @@ type fleet struct {
 	Keep        string   `placeholder:"DIR" help:"Keep the data there, and load only what is missing."`
 
 	SmallCache  bool `help:"Restart after the load, and give Quorate a page cache of a tenth of a day's files."`
+	CPU         bool `help:"Print the mean CPU time of an answer instead of its median time."`
 	Allocations bool `help:"Also print what Quorate allocates for each panel, beside the size of its answer."`
 	Clients     int  `help:"Also let so many clients ask at once, and print the answers a second and the peak memory."`
 	Variants    int  `default:"500" help:"How many different panels these clients ask for."`
@@ -159,11 +160,15 @@ func (f *fleet) compare(ctx context.Context, l *lab, all lineup, kind string, qu
 	for _, r := range ranges {
 		table, firsts := newRatioTable(l, fmt.Sprintf("%s over %v", kind, r), all), make([][]float64, len(all))
 		for _, q := range queries {
-			took, err := asking.answerTimes(ctx, all.readers(), q.movingPath(r, f.Times))
+			took, err := f.answerCosts(ctx, all, asking, q.movingPath(r, f.Times))
 			if err != nil {
 				return fmt.Errorf("%s %q: %w", kind, q.name, err)
 			}
-			table.add(q.name, mediansOf(took))
+			if f.CPU {
+				table.add(q.name, laterMeansOf(took))
+			} else {
+				table.add(q.name, mediansOf(took))
+			}
 			for i := range took {
 				firsts[i] = append(firsts[i], took[i][0])
 			}
@@ -176,4 +181,37 @@ func (f *fleet) compare(ctx context.Context, l *lab, all lineup, kind string, qu
 		table.print("**first answers, geometric mean**", means)
 	}
 	return nil
+}
+
+// answerCosts returns the times of each system's answers in ms, or their CPU times.
+func (f *fleet) answerCosts(ctx context.Context, all lineup, asking turns, path func(turn int) string) ([][]float64, error) {
+	readers := all.readers()
+	if !f.CPU {
+		return asking.answerTimes(ctx, readers, path)
+	}
+	return asking.take(len(all), func(i, turn int) (time.Duration, error) {
+		pids := all[i].processes().PIDs
+		before, err := exactCPU(pids)
+		if err != nil {
+			return 0, err
+		}
+		if _, _, err := asking.ask(ctx, readers[i], path(turn)); err != nil {
+			return 0, err
+		}
+		after, err := exactCPU(pids)
+		return after - before, err
+	})
+}
+
+// laterMeansOf returns each system's mean without its first answer, if it has others. A median would hide
+// the garbage collector.
+func laterMeansOf(took [][]float64) (means []float64) {
+	for _, own := range took {
+		later, sum := own[min(1, len(own)-1):], 0.0
+		for _, ms := range later {
+			sum += ms
+		}
+		means = append(means, sum/float64(len(later)))
+	}
+	return means
 }

@@ -4,14 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
 // fleetRange is the time that a dashboard shows.
 type fleetRange struct {
-	hours int
-	end   time.Time
-	night bool // it is the hour around a midnight
+	hours     int
+	end       time.Time
+	night     bool // it is the hour around a midnight
+	dayBefore bool // it ends a day before the samples
 }
 
 // maxMoves is the number of steps after which a moving range begins again. So the night keeps its midnight.
@@ -24,11 +26,16 @@ func parseRanges(texts []string, maxHours int, end time.Time) (ranges []fleetRan
 	}
 	for _, text := range texts {
 		const half = 30 * time.Minute
-		switch hours, err := strconv.Atoi(text); {
+		number, sealed := strings.CutPrefix(text, "sealed-")
+		switch hours, err := strconv.Atoi(number); {
 		case text == "night":
 			ranges = append(ranges, fleetRange{hours: 1, end: end.Add(-half).Truncate(day).Add(half), night: true})
 		case err != nil || hours < 1 || hours > maxHours:
 			return nil, fmt.Errorf("--ranges has %q: want night, or hours from 1 to --hours, which is %d", text, maxHours)
+		case sealed && hours+24 > maxHours:
+			return nil, fmt.Errorf("--ranges has %q, which needs --hours of at least %d", text, hours+24)
+		case sealed:
+			ranges = append(ranges, fleetRange{hours: hours, end: end.Add(-day), dayBefore: true})
 		default:
 			ranges = append(ranges, fleetRange{hours: hours, end: end})
 		}
@@ -39,6 +46,9 @@ func parseRanges(texts []string, maxHours int, end time.Time) (ranges []fleetRan
 func (r fleetRange) String() string {
 	if r.night {
 		return "the hour around midnight"
+	}
+	if r.dayBefore {
+		return fmt.Sprint(r.hours, " h, a day earlier")
 	}
 	return fmt.Sprint(r.hours, " h")
 }
