@@ -460,9 +460,11 @@ type Request struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Method string                 `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
 	// The method's own message.
-	Body          []byte `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Body []byte `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
+	// How long the caller waits, if it has a limit. In Calls, no header says so.
+	TimeoutNanoseconds uint64 `protobuf:"varint,3,opt,name=timeout_nanoseconds,json=timeoutNanoseconds,proto3" json:"timeout_nanoseconds,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Request) Reset() {
@@ -507,6 +509,13 @@ func (x *Request) GetBody() []byte {
 		return x.Body
 	}
 	return nil
+}
+
+func (x *Request) GetTimeoutNanoseconds() uint64 {
+	if x != nil {
+		return x.TimeoutNanoseconds
+	}
+	return 0
 }
 
 // Response is the envelope of an answer, and of each element of a stream.
@@ -661,10 +670,11 @@ const file_internal_nodeproto_node_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\v2\x18.quorate.node.v1.MessageR\bmessages\"5\n" +
 	"\aMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
-	"\x04body\x18\x02 \x01(\fR\x04body\"5\n" +
+	"\x04body\x18\x02 \x01(\fR\x04body\"f\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06method\x18\x01 \x01(\tR\x06method\x12\x12\n" +
-	"\x04body\x18\x02 \x01(\fR\x04body\"L\n" +
+	"\x04body\x18\x02 \x01(\fR\x04body\x12/\n" +
+	"\x13timeout_nanoseconds\x18\x03 \x01(\x04R\x12timeoutNanoseconds\"L\n" +
 	"\bResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12,\n" +
 	"\x05error\x18\x02 \x01(\v2\x16.quorate.node.v1.ErrorR\x05error\"\xfe\x01\n" +
@@ -684,10 +694,11 @@ const file_internal_nodeproto_node_proto_rawDesc = "" +
 	"\x04Lane\x12\v\n" +
 	"\aCONTROL\x10\x00\x12\b\n" +
 	"\x04DATA\x10\x01\x12\b\n" +
-	"\x04BULK\x10\x022\x8c\x02\n" +
+	"\x04BULK\x10\x022\xce\x02\n" +
 	"\x04Node\x12>\n" +
 	"\bMessages\x12\x16.quorate.node.v1.Frame\x1a\x16.quorate.node.v1.Frame(\x010\x01\x12;\n" +
-	"\x04Call\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response\x12?\n" +
+	"\x04Call\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response\x12@\n" +
+	"\x05Calls\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response(\x010\x01\x12?\n" +
 	"\x06Stream\x12\x18.quorate.node.v1.Request\x1a\x19.quorate.node.v1.Response0\x01\x12F\n" +
 	"\x06Tunnel\x12\x1b.quorate.node.v1.TunnelData\x1a\x1b.quorate.node.v1.TunnelData(\x010\x01B/Z-github.com/quorate/quorate/internal/nodeprotob\x06proto3"
 
@@ -727,14 +738,16 @@ var file_internal_nodeproto_node_proto_depIdxs = []int32{
 	1,  // 6: quorate.node.v1.Error.kind:type_name -> quorate.node.v1.Error.Kind
 	5,  // 7: quorate.node.v1.Node.Messages:input_type -> quorate.node.v1.Frame
 	7,  // 8: quorate.node.v1.Node.Call:input_type -> quorate.node.v1.Request
-	7,  // 9: quorate.node.v1.Node.Stream:input_type -> quorate.node.v1.Request
-	2,  // 10: quorate.node.v1.Node.Tunnel:input_type -> quorate.node.v1.TunnelData
-	5,  // 11: quorate.node.v1.Node.Messages:output_type -> quorate.node.v1.Frame
-	8,  // 12: quorate.node.v1.Node.Call:output_type -> quorate.node.v1.Response
-	8,  // 13: quorate.node.v1.Node.Stream:output_type -> quorate.node.v1.Response
-	2,  // 14: quorate.node.v1.Node.Tunnel:output_type -> quorate.node.v1.TunnelData
-	11, // [11:15] is the sub-list for method output_type
-	7,  // [7:11] is the sub-list for method input_type
+	7,  // 9: quorate.node.v1.Node.Calls:input_type -> quorate.node.v1.Request
+	7,  // 10: quorate.node.v1.Node.Stream:input_type -> quorate.node.v1.Request
+	2,  // 11: quorate.node.v1.Node.Tunnel:input_type -> quorate.node.v1.TunnelData
+	5,  // 12: quorate.node.v1.Node.Messages:output_type -> quorate.node.v1.Frame
+	8,  // 13: quorate.node.v1.Node.Call:output_type -> quorate.node.v1.Response
+	8,  // 14: quorate.node.v1.Node.Calls:output_type -> quorate.node.v1.Response
+	8,  // 15: quorate.node.v1.Node.Stream:output_type -> quorate.node.v1.Response
+	2,  // 16: quorate.node.v1.Node.Tunnel:output_type -> quorate.node.v1.TunnelData
+	12, // [12:17] is the sub-list for method output_type
+	7,  // [7:12] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
 	7,  // [7:7] is the sub-list for extension extendee
 	0,  // [0:7] is the sub-list for field type_name

@@ -42,7 +42,7 @@ func BenchmarkSend(b *testing.B) {
 	}
 }
 
-// BenchmarkCall measures a unary call.
+// BenchmarkCall measures a call.
 func BenchmarkCall(b *testing.B) {
 	for _, size := range []int{100, 64 << 10, 1 << 20} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {

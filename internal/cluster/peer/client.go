@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/quorate/quorate"
@@ -26,7 +25,7 @@ import (
 //	interface{ NotDone() bool }
 //
 // that returns true. Such a request may be sent to another node.
-func (p *Port) Call(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error) {
+func (p *Port) Call(ctx context.Context, to quorate.NodeID, method string, body []byte) ([]byte, error) {
 	n, err := p.node(to)
 	if err != nil {
 		return nil, callError(to.Name, method, err)
@@ -36,14 +35,14 @@ func (p *Port) Call(ctx context.Context, to quorate.NodeID, method string, reque
 		p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
 		return nil, callError(to.Name, method, err)
 	}
-	answer, err := p.callOn(ctx, client, to.Name, to, method, request)
+	answer, err := p.callOn(ctx, callee{client, &n.bulk().calls, to, to.Name}, request{method: method, body: body})
 	p.observe(ctx, to, err)
 	return answer, err
 }
 
 // CallAddress is like Call, for a node of which only the address is known. It uses
 // a separate connection. With TLS, it accepts any node's certificate.
-func (p *Port) CallAddress(ctx context.Context, address, method string, request []byte) ([]byte, error) {
+func (p *Port) CallAddress(ctx context.Context, address, method string, body []byte) ([]byte, error) {
 	if p.running.Err() != nil {
 		return nil, callError(address, method, notDone{ErrClosed})
 	}
@@ -55,16 +54,25 @@ func (p *Port) CallAddress(ctx context.Context, address, method string, request 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(p.running, func() { cancel(ErrClosed) })() //nolint:contextcheck // the port's end ends the call as well
-	return p.callOn(ctx, client, address, quorate.NodeID{}, method, request)
+	return p.callOn(ctx, callee{client: client, name: address}, request{method: method, body: body})
 }
 
-func (p *Port) callOn(ctx context.Context, client *grpc.ClientConn, name string, to quorate.NodeID, method string, request []byte) ([]byte, error) {
+// callee is the other end of a call.
+type callee struct {
+	client *grpc.ClientConn
+	// streams and id are unset if only its address is known.
+	streams *callStreams
+	id      quorate.NodeID
+	name    string // for errors
+}
+
+func (p *Port) callOn(ctx context.Context, to callee, r request) ([]byte, error) {
 	start := time.Now()
-	answer, err := p.exchange(ctx, client, name, to, method, request)
+	answer, err := p.exchange(ctx, to, r)
 	p.metrics.callSeconds.Observe(time.Since(start).Seconds())
-	p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
+	p.metrics.calls.WithLabelValues(r.method, outcomeOf(err)).Inc()
 	if err != nil {
-		return nil, callError(name, method, withDeadline(ctx, err))
+		return nil, callError(to.name, r.method, withDeadline(ctx, err))
 	}
 	return answer, nil
 }
@@ -78,15 +86,36 @@ func callError(node, method string, err error) error {
 	return fmt.Errorf("call %s of node %s: %w", method, node, err)
 }
 
-// exchange makes one unary call.
-func (p *Port) exchange(ctx context.Context, client *grpc.ClientConn, name string, to quorate.NodeID, method string, request []byte) ([]byte, error) {
-	ctx, out, err := p.prepare(ctx, to, method, request)
+// exchange makes one call.
+func (p *Port) exchange(ctx context.Context, to callee, r request) ([]byte, error) {
+	h, err := p.prepare(ctx, to.id, r)
 	if err != nil {
 		return nil, err
 	}
+	response, err := []byte(nil), errNeedsUnary
+	if to.streams != nil {
+		response, err = p.callOnStream(ctx, to.streams, to.client, h, r)
+	}
+	if errors.Is(err, errNeedsUnary) {
+		response, err = p.callUnary(ctx, to.client, h, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.metrics.callBytes.WithLabelValues("in").Add(float64(len(response)))
+	return decodeResponse(response, to.name)
+}
+
+// callUnary returns the encoded response of a unary call. Every version takes these.
+func (p *Port) callUnary(ctx context.Context, client *grpc.ClientConn, h hello, r request) ([]byte, error) {
+	header, err := h.header()
+	if err != nil {
+		return nil, notDone{err}
+	}
 	var in incoming
+	out := r.encode(ctx)
 	size := out.parts.Len()
-	err = client.Invoke(ctx, "/"+serviceName+"/"+methodCall, out, &in)
+	err = client.Invoke(metadata.NewOutgoingContext(ctx, header), "/"+serviceName+"/"+methodCall, out, &in)
 	if err != nil && !out.taken {
 		return nil, notDone{transportError(ctx, err)}
 	}
@@ -94,37 +123,32 @@ func (p *Port) exchange(ctx context.Context, client *grpc.ClientConn, name strin
 	if err != nil {
 		return nil, transportError(ctx, err)
 	}
-	p.metrics.callBytes.WithLabelValues("in").Add(float64(len(in.b)))
-	return decodeResponse(in.b, name)
+	return in.b, nil
 }
 
-// prepare returns a context with the handshake, and the encoded request.
-func (p *Port) prepare(ctx context.Context, to quorate.NodeID, method string, request []byte) (context.Context, *outgoing, error) {
-	if len(request) > p.cfg.MaxMessageBytes {
-		return nil, nil, notDone{quorate.Errorf(quorate.TooLarge, "request of %d bytes is over the limit of %d", len(request), p.cfg.MaxMessageBytes)}
+// prepare checks the size of a request, and returns its handshake.
+func (p *Port) prepare(ctx context.Context, to quorate.NodeID, r request) (hello, error) {
+	if len(r.body) > p.cfg.MaxMessageBytes {
+		return hello{}, notDone{quorate.Errorf(quorate.TooLarge, "request of %d bytes is over the limit of %d", len(r.body), p.cfg.MaxMessageBytes)}
 	}
-	h, err := p.hello(ctx, to, method)
-	if err != nil {
-		return nil, nil, err
-	}
-	header, err := h.header()
-	if err != nil {
-		return nil, nil, notDone{err}
-	}
-	head := mem.SliceBuffer(requestHead(method, len(request)))
-	return metadata.NewOutgoingContext(ctx, header), &outgoing{parts: mem.BufferSlice{head, copied(request)}}, nil
+	return p.hello(ctx, to, r.method)
 }
 
 // begin opens a stream, and sends the request.
-func (p *Port) begin(ctx context.Context, client *grpc.ClientConn, to quorate.NodeID, method string, request []byte) (grpc.ClientStream, error) {
-	ctx, out, err := p.prepare(ctx, to, method, request)
+func (p *Port) begin(ctx context.Context, client *grpc.ClientConn, to quorate.NodeID, r request) (grpc.ClientStream, error) {
+	h, err := p.prepare(ctx, to, r)
 	if err != nil {
 		return nil, err
 	}
-	stream, err := client.NewStream(ctx, &grpc.StreamDesc{StreamName: methodStream, ServerStreams: true}, "/"+serviceName+"/"+methodStream)
+	header, err := h.header()
+	if err != nil {
+		return nil, notDone{err}
+	}
+	stream, err := client.NewStream(metadata.NewOutgoingContext(ctx, header), &grpc.StreamDesc{StreamName: methodStream, ServerStreams: true}, "/"+serviceName+"/"+methodStream)
 	if err != nil {
 		return nil, notDone{transportError(ctx, err)}
 	}
+	out := r.encode(ctx)
 	p.metrics.callBytes.WithLabelValues("out").Add(float64(out.parts.Len()))
 	// If SendMsg fails with io.EOF, RecvMsg returns the actual error.
 	if err = stream.SendMsg(out); err == nil {
@@ -155,7 +179,7 @@ func openDuplex(ctx context.Context, client *grpc.ClientConn, h hello, method st
 // caller may keep, and io.EOF after the last one. Any other error is like those of
 // Call, and also ends the stream. Only one goroutine may call recv. The caller must
 // read to the end or cancel ctx.
-func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, request []byte) (recv func() ([]byte, error), err error) {
+func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, body []byte) (recv func() ([]byte, error), err error) {
 	defer func() {
 		if err != nil {
 			p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
@@ -171,7 +195,7 @@ func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	stream, err := p.begin(ctx, client, to, method, request)
+	stream, err := p.begin(ctx, client, to, request{method: method, body: body})
 	if err != nil {
 		p.observe(ctx, to, err)
 		cancel()

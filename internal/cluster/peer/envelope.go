@@ -1,8 +1,12 @@
 package peer
 
 import (
+	"context"
 	"fmt"
+	"math"
+	"time"
 
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
@@ -12,8 +16,9 @@ import (
 // These are the fields of nodeproto.Request and nodeproto.Response. This file
 // encodes and decodes both, because generated code would copy the body.
 const (
-	requestMethod = 1
-	requestBody   = 2
+	requestMethod  = 1
+	requestBody    = 2
+	requestTimeout = 3
 
 	responseBody  = 1
 	responseError = 2
@@ -23,23 +28,43 @@ const (
 // error.
 const envelopeBytes = 64 << 10
 
-// requestHead returns the bytes before the body of a request.
-func requestHead(method string, body int) []byte {
-	return nodeproto.AppendLength(nodeproto.AppendBytes(nil, requestMethod, method), requestBody, body)
+// request is a decoded nodeproto.Request.
+type request struct {
+	method string
+	body   []byte
+	// timeout is how long the caller waits, or 0 if it has not said.
+	timeout time.Duration
 }
 
-// decodeRequest decodes a request. The body aliases b.
-func decodeRequest(b []byte) (method string, body []byte, err error) {
+// requestHead returns the bytes before the body of a request.
+func requestHead(method string, timeout time.Duration, body int) []byte {
+	head := nodeproto.AppendUint(nodeproto.AppendBytes(make([]byte, 0, 48), requestMethod, method), requestTimeout, uint64(timeout))
+	return nodeproto.AppendLength(head, requestBody, body)
+}
+
+// encode returns a copy of the request for gRPC, with the timeout of a context.
+func (r request) encode(ctx context.Context) *outgoing {
+	if deadline, ok := ctx.Deadline(); ok {
+		r.timeout = max(time.Until(deadline), 1)
+	}
+	return &outgoing{parts: mem.BufferSlice{mem.SliceBuffer(requestHead(r.method, r.timeout, len(r.body))), copied(r.body)}}
+}
+
+// decodeRequest decodes a request. Its body aliases b.
+func decodeRequest(b []byte) (request, error) {
+	var decoded request
 	r := nodeproto.NewReader(b)
 	for r.Next() {
 		switch r.Field() {
 		case requestMethod:
-			method = string(r.Bytes())
+			decoded.method = string(r.Bytes())
 		case requestBody:
-			body = r.Bytes()
+			decoded.body = r.Bytes()
+		case requestTimeout:
+			decoded.timeout = time.Duration(min(r.Uint(), math.MaxInt64))
 		}
 	}
-	return method, body, r.Err("request")
+	return decoded, r.Err("request")
 }
 
 // responseHead returns the bytes before the body of a response.

@@ -88,10 +88,11 @@ func FuzzHello(f *testing.F) {
 
 func FuzzRequest(f *testing.F) {
 	f.Add([]byte{})
-	f.Add(append(requestHead("set.write", 4), "body"...))
+	f.Add(append(requestHead("set.write", 5, 4), "body"...))
 	f.Add([]byte{1, 200, 1, 'x'})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		method, body, err := decodeRequest(b)
+		r, err := decodeRequest(b)
+		method, body := r.method, r.body
 		if err != nil {
 			return
 		}

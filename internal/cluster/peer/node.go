@@ -73,8 +73,9 @@ func (n *node) close() {
 
 // conn is one connection to a node, at the node's address in the map.
 type conn struct {
-	port *Port
-	to   quorate.NodeID
+	port  *Port
+	to    quorate.NodeID
+	calls callStreams
 
 	mu      sync.Mutex // guards what follows
 	closed  bool
@@ -163,6 +164,7 @@ func (c *conn) abortLocked() {
 	}
 	_ = c.client.Close() // Close fails only if the connection was closed before
 	c.client = nil
+	c.calls.clear()
 }
 
 func (c *conn) close() {

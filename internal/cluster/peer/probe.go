@@ -44,7 +44,7 @@ func (p *Port) observe(ctx context.Context, to quorate.NodeID, err error) {
 // If the node certainly does not run at its address, the error's chain contains an
 //
 //	interface{ Gone() bool }
-func (p *Port) Probe(ctx context.Context, to quorate.NodeID, method string, request []byte) ([]byte, error) {
+func (p *Port) Probe(ctx context.Context, to quorate.NodeID, method string, body []byte) ([]byte, error) {
 	n, err := p.node(to)
 	if err != nil {
 		return nil, callError(to.Name, method, err)
@@ -53,7 +53,7 @@ func (p *Port) Probe(ctx context.Context, to quorate.NodeID, method string, requ
 	if err != nil {
 		return nil, callError(to.Name, method, err)
 	}
-	answer, err := p.callOn(ctx, client, to.Name, to, method, request)
+	answer, err := p.callOn(ctx, callee{client, &n.probe.calls, to, to.Name}, request{method: method, body: body})
 	if err == nil || errors.As(err, new(*RemoteError)) {
 		return answer, err
 	}

@@ -31,6 +31,7 @@ const (
 	serviceName    = "quorate.node.v1.Node"
 	methodMessages = "Messages"
 	methodCall     = "Call"
+	methodCalls    = "Calls"
 	methodStream   = "Stream"
 	methodTunnel   = "Tunnel"
 )
@@ -42,9 +43,9 @@ const (
 	connectionWindow = 16 << 20
 	// maxStreams limits the concurrent calls on one connection. Further calls wait.
 	maxStreams = 4096
-	// streamWorkers is how many goroutines are kept for handlers, so that a call need not grow a
-	// new stack. Each open lane occupies one. If all are busy, gRPC starts another goroutine.
-	streamWorkers = 12
+	// streamWorkers is how many goroutines are kept for handlers, so that a query need not grow a
+	// new stack. Each open lane or stream of calls occupies one. If all are busy, gRPC starts another goroutine.
+	streamWorkers = 32
 
 	// These settings let TCP detect a dead machine. TCP probes a connection that
 	// has been idle for tcpIdle, and then again every tcpProbe. It gives up after
@@ -83,6 +84,7 @@ func (p *Port) newServer() *grpc.Server {
 		Methods:     []grpc.MethodDesc{{MethodName: methodCall, Handler: p.serveCall}},
 		Streams: []grpc.StreamDesc{
 			{StreamName: methodStream, Handler: p.serveStream, ServerStreams: true},
+			{StreamName: methodCalls, Handler: p.serveCalls, ServerStreams: true, ClientStreams: true},
 			{StreamName: methodMessages, Handler: p.serveMessages, ServerStreams: true, ClientStreams: true},
 			{StreamName: methodTunnel, Handler: p.serveTunnel, ServerStreams: true, ClientStreams: true},
 		},
@@ -156,14 +158,19 @@ func (p *Port) greet(ctx context.Context) (h hello, stranger bool, err error) {
 	if err == nil {
 		err = p.identify(ctx, h)
 	}
-	if err == nil {
-		stranger, err = h.judge(p.cfg.Self, p.cfg.Cluster())
-	}
 	if err != nil {
-		p.metrics.refused.Inc()
-		return hello{}, false, status.Error(codes.FailedPrecondition, err.Error())
+		return hello{}, false, p.refuse(err)
+	}
+	if stranger, err = h.judge(p.cfg.Self, p.cfg.Cluster()); err != nil {
+		return hello{}, false, p.refuse(err)
 	}
 	return h, stranger, nil
+}
+
+// refuse counts a request that this node does not talk about, and returns its status.
+func (p *Port) refuse(reason error) error {
+	p.metrics.refused.Inc()
+	return status.Error(codes.FailedPrecondition, reason.Error())
 }
 
 // greetMember is greet for what only admitted processes of this cluster may open.
@@ -206,7 +213,7 @@ func certificateOf(ctx context.Context) (*x509.Certificate, error) {
 
 // serveCall is the gRPC handler of unary calls.
 func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // gRPC says where the context stands
-	caller, stranger, err := p.greet(ctx)
+	caller, _, err := p.greet(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -214,10 +221,24 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 	if err := decode(&in); err != nil {
 		return nil, err
 	}
-	method, request, err := decodeRequest(in.b)
+	return p.serveRequest(ctx, caller, in.b)
+}
+
+// serveRequest returns the response to an encoded request. An error is a status, and says that nothing was done.
+func (p *Port) serveRequest(ctx context.Context, caller hello, encoded []byte) (any, error) {
+	// This node may have joined a cluster since the caller opened its stream.
+	stranger, err := caller.judge(p.cfg.Self, p.cfg.Cluster())
+	if err == nil {
+		err = p.identify(ctx, caller)
+	}
+	if err != nil {
+		return nil, p.refuse(err)
+	}
+	r, err := decodeRequest(encoded)
 	if err != nil {
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
+	method := r.method
 	if !stranger {
 		p.cfg.Observer.Heard(caller.from)
 	}
@@ -236,7 +257,7 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 		p.metrics.refused.Inc()
 		return nil, status.Errorf(codes.FailedPrecondition, "%q is not for nodes without a cluster", method)
 	}
-	body, err := p.call(ctx, method, h.handle, caller.from, request)
+	body, err := p.call(ctx, h.handle, caller.from, r)
 	if err == nil && len(body) > p.cfg.MaxMessageBytes {
 		err = fmt.Errorf("the answer to %q has %d bytes, over the limit of %d", method, len(body), p.cfg.MaxMessageBytes)
 	}
@@ -247,10 +268,17 @@ func (p *Port) serveCall(_ any, ctx context.Context, decode func(any) error, _ g
 	return &outgoing{parts: mem.BufferSlice{mem.SliceBuffer(responseHead(len(body))), mem.SliceBuffer(body)}}, nil
 }
 
-// call runs a handler. If the handler panics, only this call fails.
-func (p *Port) call(ctx context.Context, method string, h Handler, from quorate.NodeID, request []byte) (body []byte, err error) {
-	defer p.recovered(method, &err)
-	return h(ctx, from, request)
+// call runs a handler, in a context that ends with it. If the handler panics, only this call fails.
+func (p *Port) call(ctx context.Context, h Handler, from quorate.NodeID, r request) (body []byte, err error) {
+	defer p.recovered(r.method, &err)
+	var cancel context.CancelFunc
+	if r.timeout > 0 {
+		ctx, cancel = context.WithTimeout(ctx, r.timeout)
+	} else {
+		ctx, cancel = context.WithCancel(ctx)
+	}
+	defer cancel()
+	return h(ctx, from, r.body)
 }
 
 // recovered converts a panic to an error.
@@ -271,16 +299,17 @@ func (p *Port) serveStream(_ any, stream grpc.ServerStream) error {
 	if err := stream.RecvMsg(&in); err != nil {
 		return err
 	}
-	method, request, err := decodeRequest(in.b)
+	r, err := decodeRequest(in.b)
 	if err != nil {
 		return status.Error(codes.FailedPrecondition, err.Error())
 	}
+	method := r.method
 	h, ok := p.streamHandler(method)
 	if !ok {
 		p.metrics.handled.WithLabelValues("unknown", outcomeStarting).Inc()
 		return stream.SendMsg(errorResponse(fmt.Errorf("%w: nothing handles %q", ErrStarting, method), true))
 	}
-	err = p.stream(stream, method, h, caller.from, request)
+	err = p.stream(stream, method, h, caller.from, r.body)
 	p.metrics.handled.WithLabelValues(method, outcomeOf(err)).Inc()
 	if err != nil {
 		return stream.SendMsg(errorResponse(err, false))
