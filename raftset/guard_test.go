@@ -174,7 +174,7 @@ func TestAnUnreadableCommittedEntryStopsItsReplicaAlone(t *testing.T) {
 	other, _ := openLeader(t, h, otherSet)
 
 	inspected := int(last - genesisIndex)
-	scanned := 1 + inspected // the last entry is read twice
+	const scanned = 2 // the last entry is read twice, and the others are skimmed
 	f.with(func(f *faults) { f.getErr, f.goodGets = errDisk, inspected+scanned+2 })
 	g, l := open(t, h, testSet)
 	awaitFailure(t, g)

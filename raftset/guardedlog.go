@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/raftset/logstore"
 )
 
-// logStandIn is the type of an entry of which only index and term are known; see flushed.
+// logStandIn is the type of an entry of which only index and term are known; see flushed and skim.
 const logStandIn raft.LogType = math.MaxUint8
 
 // maxSmallAppend is the size up to which the time of an append is mostly that of its sync. The time of a larger
@@ -27,6 +27,7 @@ type guardedLog struct {
 	append    writer
 	manifests *manifestStore
 	replay    *replay
+	skim      *skim
 	metrics   *metrics
 	roster    *roster
 	pace      *pace
@@ -53,6 +54,8 @@ func (s *guardedLog) GetLog(index uint64, l *raft.Log) error {
 	running := s.guard.running.Load()
 	if running {
 		s.replay.wait(index)
+	} else if s.skim.standsIn(index, l) {
+		return nil
 	}
 	err := s.Log.GetLog(index, l)
 	switch {

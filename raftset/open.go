@@ -262,7 +262,7 @@ func (h *Host) start(ctx context.Context, o *files, sm StateMachine) (*Group, er
 	g.log = &guardedLog{
 		Log: o.log, guard: g.guard, append: h.writer(g.guard, m.set, m.replica, "append to the log"),
 		manifests: o.manifests, replay: brake, metrics: h.metrics, roster: book, pace: g.pace, catchUp: behind, appends: &h.appends,
-		synced: h.cfg.Synced,
+		synced: h.cfg.Synced, skim: newSkim(&o.tail, m.index),
 	}
 	g.log.bytes.Store(o.tail.bytes)
 	g.proposer = newProposer(g)

@@ -87,3 +87,15 @@ func TestCloseEndsAReplayUnderWay(t *testing.T) {
 	_, again := openLeader(t, h, testSet)
 	wantLines(t, again, lines...)
 }
+
+func TestRaftsStartUsesUpAllStandIns(t *testing.T) {
+	h, g, _ := start(t, HostConfig{Dir: t.TempDir()})
+	lines := proposeAll(t, g, "entry", 20)
+	closeGroup(t, g)
+	g, l := openLeader(t, h, testSet)
+	if next, last := g.log.skim.next.Load(), g.log.skim.last; next != last || last < 20 {
+		t.Errorf("the library has passed the entries before %d, want %d: a later read could get a stand-in", next, last)
+	}
+	propose(t, g, "last")
+	wantLines(t, l, append(lines, "last")...)
+}
