@@ -1,6 +1,9 @@
 package raftset
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // flight is one entry between its proposal and its application, with the calls
 // that wait for it.
@@ -30,8 +33,9 @@ type flights struct {
 	// landed has room for one: nothing is in flight any more.
 	landed chan struct{}
 
-	mu   sync.Mutex
-	list []*flight
+	mu      sync.Mutex
+	emptied time.Time // when the last flight left the list
+	list    []*flight
 }
 
 func newFlights(limit int) *flights {
@@ -109,6 +113,14 @@ func (s *flights) removeLocked(n int) {
 		<-s.slots
 	}
 	if rest == 0 {
+		s.emptied = time.Now()
 		notify(s.landed)
 	}
+}
+
+// lastLanding returns when the last entry in flight was settled.
+func (s *flights) lastLanding() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.emptied
 }

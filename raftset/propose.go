@@ -32,14 +32,20 @@ type scratch struct {
 // and a dozen hand-overs between goroutines, however little is in it.
 const worthwhileBytes = 32 << 10
 
+// gatherFor is how long after an entry of several writes the next one may wait for as many. Their senders
+// come back with their next requests at about the same time. A lone sender never waits.
+const gatherFor = 2 * time.Millisecond
+
 // proposer joins the commands of one group into entries: while one entry is on
 // its way, whatever arrives meanwhile becomes the next ("natural batching"), so
-// that batches grow with load and a lone command waits for nobody.
+// that batches grow with load and a lone command waits for nobody. See also gatherFor.
 type proposer struct {
 	group   *Group
 	queue   *queue
 	flights *flights
 	done    chan struct{}
+	// lastWrites is the number of writes in the last entry. Only run uses it.
+	lastWrites int
 
 	// encoding is held from taking calls out of the queue until their commands
 	// have been copied into an entry, so that a caller who gives up can wait
@@ -170,6 +176,7 @@ func (p *proposer) next() bool {
 	if !p.await() {
 		return false
 	}
+	p.gather()
 	select {
 	case p.flights.slots <- struct{}{}:
 	case <-p.group.guard.halted:
@@ -186,6 +193,9 @@ func (p *proposer) next() bool {
 	if f == nil {
 		<-p.flights.slots
 		return false
+	}
+	if p.lastWrites = 0; f.calls[0].kind == wire.KindWrite {
+		p.lastWrites = len(f.calls)
 	}
 	p.submit(f)
 	return true
@@ -206,6 +216,27 @@ func (p *proposer) await() bool {
 		case <-p.flights.landed:
 		case <-p.group.guard.halted:
 			return false
+		}
+	}
+}
+
+// gather waits briefly for as many commands as the last entry had.
+func (p *proposer) gather() {
+	if p.lastWrites < 2 || p.queue.expect(p.lastWrites) {
+		return
+	}
+	defer p.queue.expect(0)
+	left := gatherFor - time.Since(p.flights.lastLanding())
+	if left <= 0 {
+		return
+	}
+	timer := time.NewTimer(left)
+	defer timer.Stop()
+	for !p.queue.expect(p.lastWrites) {
+		select {
+		case <-p.queue.plenty:
+		case <-timer.C:
+			return
 		}
 	}
 }

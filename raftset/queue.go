@@ -27,13 +27,14 @@ type outcome struct {
 type queue struct {
 	limit int
 	ready chan struct{} // room for one: calls wait, or the queue is closed
-	// plenty has room for one: worthwhileBytes wait.
+	// plenty has room for one: worthwhileBytes wait, or the expected number of calls.
 	plenty chan struct{}
 
-	mu     sync.Mutex
-	calls  []*call
-	bytes  int
-	closed error
+	mu       sync.Mutex
+	calls    []*call
+	bytes    int
+	expected int // the number of calls that also notifies plenty, or 0
+	closed   error
 }
 
 func newQueue(limit int) *queue {
@@ -54,7 +55,7 @@ func (q *queue) add(c *call) error {
 	q.calls = append(q.calls, c)
 	q.bytes += len(c.command)
 	notify(q.ready)
-	if q.bytes >= worthwhileBytes {
+	if q.bytes >= worthwhileBytes || len(q.calls) == q.expected {
 		notify(q.plenty)
 	}
 	return nil
@@ -121,4 +122,15 @@ func (q *queue) isClosed() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.closed != nil
+}
+
+// expect reports whether so many calls wait, or worthwhileBytes. If not, plenty is notified once they do.
+func (q *queue) expect(calls int) (met bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	met = len(q.calls) >= calls || q.bytes >= worthwhileBytes
+	if q.expected = calls; met {
+		q.expected = 0
+	}
+	return met
 }
