@@ -149,6 +149,7 @@ type logicalMerger struct {
 	parts     []part
 	rows      []exemplarRow
 	canonical []byte
+	values    []string
 	out       logicalSeries
 }
 
@@ -205,8 +206,8 @@ func (m *logicalMerger) ownSeries() error {
 	var live []image
 	for refs := range slices.Chunk(order, imagesAtOnce) {
 		live = v.liveImages(live[:0], refs)
-		for i, ref := range refs {
-			if err := m.series(tenants[v.tenantOf(ref)].id, ref, &live[i]); err != nil {
+		for i, ids := range v.eachIDs(refs) {
+			if err := m.series(tenants[v.tenantOf(refs[i])].id, refs[i], ids, &live[i]); err != nil {
 				return err
 			}
 		}
@@ -214,17 +215,22 @@ func (m *logicalMerger) ownSeries() error {
 	return nil
 }
 
-// series sends the sink a series of the view, after those of the base that come before it.
-func (m *logicalMerger) series(id quorate.TenantID, ref uint32, live *image) (err error) {
+// series sends the sink a series of the view, after those of the base that come before it. ids are its labels.
+func (m *logicalMerger) series(id quorate.TenantID, ref uint32, ids []uint32, live *image) (err error) {
 	v := m.src.View
-	m.canonical = v.appendCanonical(m.canonical[:0], ref)
+	v.prefetch(ids)
+	m.canonical, m.values = m.canonical[:0], m.values[:0]
+	for _, label := range ids {
+		value := v.value(label)
+		m.canonical, m.values = wire.AppendLabel(m.canonical, v.name(label), value), append(m.values, value)
+	}
 	for m.base != nil && m.base.more && m.base.compare(id, m.canonical) < 0 {
 		if err := m.baseSeries(); err != nil {
 			return err
 		}
 	}
 	m.begin(id, m.canonical)
-	m.out.values = v.appendValues(m.out.values, ref)
+	m.out.values = append(m.out.values, m.values...)
 	if m.base != nil && m.base.more && m.base.compare(id, m.canonical) == 0 {
 		if err := m.addBase(); err != nil {
 			return err

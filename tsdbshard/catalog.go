@@ -155,15 +155,6 @@ func (c *catalog) appendCanonical(dst []byte, ref uint32) []byte {
 	return dst
 }
 
-// appendValues appends the label values of a series. They alias the slab.
-func (c *catalog) appendValues(dst []string, ref uint32) []string {
-	it, _ := c.ids(ref)
-	for id, ok := it.next(); ok; id, ok = it.next() {
-		dst = append(dst, c.value(id))
-	}
-	return dst
-}
-
 // addLabels adds the labels of a series to a builder, which copies them.
 func (c *catalog) addLabels(b *labels.ScratchBuilder, ref uint32) {
 	it, _ := c.ids(ref)

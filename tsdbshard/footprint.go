@@ -30,10 +30,11 @@ const (
 	tenantBytes = int64(unsafe.Sizeof(tenant{})) + 320
 	familyBytes = 144
 
-	// A seal sorts the series, numbers the labels, and builds the postings.
-	sealBytesPerSeries  = 40
+	// A seal sorts the series. After that, it numbers their labels and builds the postings.
+	sortBytesPerSeries  = 44
+	sealBytesPerSeries  = 12
+	sealBytesPerPosting = 4
 	sealBytesPerLabel   = 52
-	sealBytesPerPosting = 8
 )
 
 // Footprint returns the memory of the shard's series. It does not wait for Apply.
@@ -60,13 +61,13 @@ func (s *Shard) setFootprint(st *state) {
 }
 
 func (t *table) footprint() Footprint {
-	l := &t.labels
+	l, series := &t.labels, int64(t.next)
 	return Footprint{
-		Series: int64(t.next),
+		Series: series,
 		IndexBytes: t.slab.bytes + t.slab.beside + t.index.Bytes() + l.index.Bytes() +
 			int64(len(t.rows))*(seriesPageBytes+lifetimePageBytes) + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
 			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
-		SealBytes: int64(t.next)*sealBytesPerSeries + int64(l.next)*sealBytesPerLabel + t.postings*sealBytesPerPosting,
+		SealBytes: max(series*sortBytesPerSeries, series*sealBytesPerSeries+t.postings*sealBytesPerPosting) + int64(l.next)*sealBytesPerLabel,
 	}
 }
 

@@ -1,24 +1,17 @@
 package block
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
-
-// namesTarget is the size at which a page of label names is closed, before
-// compression.
-const namesTarget = 16 << 10
 
 // maxShapeMemory bounds the memory of the shapes that a writer remembers.
 const maxShapeMemory = 64 << 20
@@ -74,7 +67,7 @@ func NewCanonicalWriter(w io.Writer, h CanonicalHeader) *CanonicalWriter {
 // NewCanonicalWriterOf starts a canonical block of a format on w. The caller publishes the file.
 func NewCanonicalWriterOf(format quorate.Format, w io.Writer, h CanonicalHeader) *CanonicalWriter {
 	c := &CanonicalWriter{format: format, header: header{kind: kindCanonical, canonical: h}, summary: emptySummary()}
-	c.f = newFileWriter(w, format.Versions().Block, &c.header)
+	c.f = newFileWriter(w, format, format.Versions().Block, &c.header)
 	if c.f.version >= version2 {
 		c.summaries = newSummariesWriter(c.f, h.Range.Start, format)
 	}
@@ -249,134 +242,4 @@ func (w *CanonicalWriter) allTenants() []tenantEntry {
 		}
 	}
 	return all
-}
-
-// indexWriter writes the indexes of the tenants one after the other.
-type indexWriter struct {
-	series   blobWriter
-	names    blobWriter
-	values   valuesWriter
-	postings blobWriter
-	next     uint32 // number of the next series
-
-	// For the current tenant:
-	table pairTable
-	rows  rowBuffer[byte] // for each series: provisional pair numbers, then the shapes in their final encoding
-	total int             // number of labels of all series
-	n     int             // number of series
-
-	numbers []uint32 // scratch
-	row     []byte   // scratch
-}
-
-func newIndexWriter(f *fileWriter) indexWriter {
-	return indexWriter{
-		series: newBlobWriter(f, pageSeries, seriesTarget), names: newBlobWriter(f, pageNames, namesTarget),
-		values: valuesWriter{f: f}, postings: newBlobWriter(f, pagePostings, postingsTarget),
-		table: newPairTable(),
-	}
-}
-
-// add adds a series of the current tenant.
-func (w *indexWriter) add(canonical []byte, values []string, shapes []uint64) {
-	w.numbers = w.table.appendLabelNumbers(w.numbers[:0], canonical, values)
-	rows := w.rows.next()
-	*rows = binary.AppendUvarint(*rows, uint64(len(w.numbers)))
-	for _, n := range w.numbers {
-		*rows = binary.AppendUvarint(*rows, uint64(n))
-	}
-	w.row = appendShapeRuns(w.row[:0], shapes)
-	*rows = cursor.AppendBytes(*rows, w.row)
-	w.total += len(w.numbers)
-	w.n++
-}
-
-// end writes the index of the current tenant.
-func (w *indexWriter) end(t *tenantEntry) {
-	order, place := w.table.sort()
-	t.pairs = uint32(len(order))
-	w.writeValues(t, order)
-
-	// One array holds all lists: ends[i] is the current end of the list of pair i.
-	lists := make([]uint32, w.total)
-	ends := make([]int, len(order))
-	at := 0
-	for i, n := range order {
-		ends[i] = at
-		at += int(w.table.pair(n).series)
-	}
-	var c cursor.Cursor
-	for i := range w.n {
-		if len(c.B) == 0 {
-			c.B, w.rows = w.rows[0], w.rows[1:]
-		}
-		w.numbers = w.numbers[:0]
-		for range c.Uvarint() {
-			p := place[c.Uvarint()]
-			w.numbers = append(w.numbers, p)
-			lists[ends[p]] = uint32(i)
-			ends[p]++
-		}
-		w.row = append(appendPairs(w.row[:0], w.numbers), c.Bytes()...)
-		w.series.add(w.next, w.row)
-		w.next++
-	}
-	from := 0
-	for i, to := range ends {
-		for list := lists[from:to]; len(list) > 0; {
-			n := min(postingsPiece, len(list))
-			w.row = appendPiece(w.row[:0], list[:n])
-			w.postings.add(t.firstPair+uint32(i), w.row)
-			list = list[n:]
-		}
-		from = to
-	}
-	w.table, w.rows, w.total, w.n = newPairTable(), nil, 0, 0
-}
-
-// writeValues writes the tenant's label names and their values.
-func (w *indexWriter) writeValues(t *tenantEntry, order []uint32) {
-	var names []nameEntry
-	for i, n := range order {
-		p := w.table.pair(n)
-		name := w.table.names[p.name]
-		first := i == 0 || names[len(names)-1].name != name
-		if first {
-			names = append(names, nameEntry{name: name, first: uint32(i)})
-		}
-		names[len(names)-1].values++
-		w.values.add(p.value, p.series, first)
-	}
-	w.row = appendNames(w.row[:0], names)
-	// The number of the tenant's first series identifies the row.
-	w.names.add(t.firstSeries, w.row)
-}
-
-func (w *indexWriter) flush() {
-	w.series.flush()
-	w.names.flush()
-	w.values.flush()
-	w.postings.flush()
-}
-
-// compareLabels orders canonical labels as labels.Compare does.
-func compareLabels(a, b []byte) int {
-	x, y := wire.IterLabels(a), wire.IterLabels(b)
-	for {
-		more, other := x.Next(), y.Next()
-		switch {
-		case !more && !other:
-			return 0
-		case !more:
-			return -1
-		case !other:
-			return 1
-		}
-		if c := bytes.Compare(x.Name(), y.Name()); c != 0 {
-			return c
-		}
-		if c := bytes.Compare(x.Value(), y.Value()); c != 0 {
-			return c
-		}
-	}
 }

@@ -63,10 +63,10 @@ func NewDeltaWriter(w io.Writer, h DeltaHeader) *DeltaWriter {
 func NewDeltaWriterOf(format quorate.Format, w io.Writer, h DeltaHeader) *DeltaWriter {
 	d := &DeltaWriter{header: header{kind: kindDelta, delta: h}, summary: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
 	if format >= StripesFormat {
-		d.f = newFileWriter(w, version3, &d.header)
+		d.f = newFileWriter(w, format, version3, &d.header)
 		d.stripes = &stripeWriter{f: d.f, samples: samplesWriter{f: d.f, place: shapesInStripe}}
 	} else {
-		d.f = newFileWriter(w, version1, &d.header)
+		d.f = newFileWriter(w, format, version1, &d.header)
 	}
 	d.defined = rowsWriter{f: d.f, kind: pageDefinitions, target: definitionsTarget}
 	d.newest.rows = rowsWriter{f: d.f, kind: pageNewest, target: newestTarget}

@@ -7,17 +7,20 @@ import (
 	"hash"
 	"io"
 	"slices"
+
+	"github.com/quorate/quorate"
 )
 
 // fileWriter writes the pages of a file and collects their directory entries. It keeps
 // its first error.
 type fileWriter struct {
-	w       io.Writer
-	version uint8
-	leaves  leafRule
-	sha     hash.Hash
-	offset  int64
-	entries []pageEntry // of the written pages
+	w        io.Writer
+	version  uint8
+	leaves   leafRule
+	compress compressor
+	sha      hash.Hash
+	offset   int64
+	entries  []pageEntry // of the written pages
 	// held are the pages that will be written together, by kind.
 	held      [pageKinds][]heldPage
 	heldBytes int
@@ -38,8 +41,9 @@ var together = [...]pageKind{pageShapes, pageDaySummaries, pageSeries, pageValue
 // maxHeldBytes bounds the memory of these pages. A larger file has several runs of them.
 const maxHeldBytes = 64 << 20
 
-func newFileWriter(w io.Writer, version uint8, h *header) *fileWriter {
+func newFileWriter(w io.Writer, format quorate.Format, version uint8, h *header) *fileWriter {
 	f := &fileWriter{w: w, version: version, leaves: defaultLeaves, sha: sha256.New()}
+	f.compress, f.err = compressorOf(format)
 	f.writePage(pageEntry{kind: pageHeader}, headerBody(version, h), false)
 	return f
 }
@@ -77,7 +81,11 @@ func (f *fileWriter) writePage(e pageEntry, body []byte, compress bool) {
 	if f.err != nil {
 		return
 	}
-	if f.page, f.err = appendPage(f.page[:0], e.stored(), body, compress); f.err != nil {
+	var with compressor
+	if compress {
+		with = f.compress
+	}
+	if f.page, f.err = appendPage(f.page[:0], e.stored(), body, with); f.err != nil {
 		return
 	}
 	e.length, e.checksum = uint32(len(f.page)), checksumOf(f.page)
@@ -139,7 +147,7 @@ func (f *fileWriter) finish(h *header, s *Summary, tenants []byte) error {
 	if f.err != nil {
 		return f.err
 	}
-	page, err := appendPage(f.page[:0], pageDirectory, append(appendDirectory(nil, f.version, h, s, f.entries), tenants...), true)
+	page, err := appendPage(f.page[:0], pageDirectory, append(appendDirectory(nil, f.version, h, s, f.entries), tenants...), f.compress)
 	if err != nil {
 		return f.fail(err)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 )
@@ -33,7 +35,7 @@ func FuzzFooter(f *testing.F) {
 }
 
 func FuzzPage(f *testing.F) {
-	for _, compress := range []bool{false, true} {
+	for _, compress := range []compressor{nil, zstd.EncodeTo} {
 		page, err := appendPage(nil, pageSeries, make([]byte, 3000), compress)
 		require.NoError(f, err)
 		f.Add(page[:len(page)-pageTailBytes])

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -13,7 +14,7 @@ import (
 
 func TestAPageThatIsTooLargeToDecompressIsStoredAsItIs(t *testing.T) {
 	const size = mostCompressed + 1
-	page, err := appendPage(make([]byte, 0, size+pageFrameBytes), pageNames, make([]byte, size), true)
+	page, err := appendPage(make([]byte, 0, size+pageFrameBytes), pageNames, make([]byte, size), zstd.EncodeTo)
 	require.NoError(t, err)
 	body, err := pageBody(nil, page, pageNames)
 	require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 )
 
@@ -92,19 +93,36 @@ func checksum(b []byte) uint32 {
 // the encoder omits the length in smaller frames.
 const leastCompressed = 256
 
-// appendPage appends a page in its file format. With compress, it stores the page
+// compressor appends one zstd frame.
+type compressor func(dst, body []byte) []byte
+
+// fastCompressionFormat is the first format whose writers use zstd's fastest level, without its own
+// checksum. Any version reads both, but a file that is built again should have the same bytes.
+const fastCompressionFormat quorate.Format = 16
+
+// compressorOf returns the compressor of one writer.
+func compressorOf(format quorate.Format) (compressor, error) {
+	if format < fastCompressionFormat {
+		return zstd.EncodeTo, nil
+	}
+	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false),
+		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
+	return func(dst, body []byte) []byte { return e.EncodeAll(body, dst) }, err
+}
+
+// appendPage appends a page in its file format. With a compressor, it stores the page
 // compressed if that saves at least a tenth. Otherwise the time to decompress is not
 // worth it.
-func appendPage(dst []byte, kind pageKind, body []byte, compress bool) ([]byte, error) {
+func appendPage(dst []byte, kind pageKind, body []byte, with compressor) ([]byte, error) {
 	if int64(len(body)) > maxBodyBytes {
 		return dst, fmt.Errorf("%v page of %d bytes exceeds the limit of %d", kind, len(body), int64(maxBodyBytes))
 	}
 	from := len(dst)
 	dst = append(dst, byte(kind), 0, 0, 0, 0, 0)
 	at := len(dst)
-	compress = compress && len(body) >= leastCompressed && len(body) <= mostCompressed
+	compress := with != nil && len(body) >= leastCompressed && len(body) <= mostCompressed
 	if compress {
-		dst = zstd.EncodeTo(binary.AppendUvarint(dst, uint64(len(body))), body)
+		dst = with(binary.AppendUvarint(dst, uint64(len(body))), body)
 		dst[from+1] = flagZstd
 	}
 	if !compress || len(dst)-at > len(body)-len(body)/10 {

@@ -1,13 +1,13 @@
 package block
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/maphash"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/cursor"
-	"github.com/quorate/quorate/internal/wire"
 )
 
 // A label pair is a name with a value. The pairs of a tenant are numbered in the order
@@ -37,6 +37,8 @@ type pairTable struct {
 	n        uint32
 	names    []string
 	numberOf map[string]uint32 // of names
+	// last has the pairs of the last series. The next one mostly has the same names, and many of the values.
+	last []uint32
 }
 
 func newPairTable() pairTable {
@@ -50,15 +52,36 @@ func (t *pairTable) home(name uint32, hash uint64) int {
 	return int((hash + uint64(name)*0x9e3779b97f4a7c15) & uint64(len(t.slots)-1))
 }
 
-// number returns the provisional number of a pair. lasting is the value in memory that the table
-// may keep, or empty.
-func (t *pairTable) number(nameText, value []byte, lasting string) uint32 {
-	name, known := t.numberOf[string(nameText)]
+// nameNumber returns the number of a name.
+func (t *pairTable) nameNumber(text []byte) uint32 {
+	name, known := t.numberOf[string(text)]
 	if !known {
 		name = uint32(len(t.names))
-		t.names = append(t.names, string(nameText))
+		t.names = append(t.names, string(text))
 		t.numberOf[t.names[name]] = name
 	}
+	return name
+}
+
+// numberAt returns the provisional number of the i-th label of a series, and counts the series. lasting is the
+// value in memory that the table may keep, or empty.
+func (t *pairTable) numberAt(i int, name, value []byte, lasting string) uint32 {
+	if i >= len(t.last) {
+		return t.number(t.nameNumber(name), value, lasting)
+	}
+	p := t.pair(t.last[i])
+	if t.names[p.name] != string(name) {
+		return t.number(t.nameNumber(name), value, lasting)
+	}
+	if p.value != string(value) {
+		return t.number(p.name, value, lasting)
+	}
+	p.series++
+	return t.last[i]
+}
+
+// number is numberAt without a look at the last series.
+func (t *pairTable) number(name uint32, value []byte, lasting string) uint32 {
 	at := t.home(name, maphash.Bytes(t.seed, value))
 	for ; t.slots[at] != 0; at = (at + 1) & (len(t.slots) - 1) {
 		if p := t.pair(t.slots[at] - 1); p.name == name && p.value == string(value) {
@@ -114,17 +137,53 @@ func (t *pairTable) sort() (order, place []uint32) {
 	return order, place
 }
 
-// appendLabelNumbers appends the provisional numbers of a series' labels. values are empty, or
-// their values in memory that the table may keep.
-func (t *pairTable) appendLabelNumbers(dst []uint32, canonical []byte, values []string) []uint32 {
-	for it := wire.IterLabels(canonical); it.Next(); {
+// labelNumbers returns the provisional numbers of a series' labels, which are valid until the next call.
+// values are empty, or their values in memory that the table may keep.
+func (t *pairTable) labelNumbers(canonical []byte, values []string) []uint32 {
+	i := 0
+	for ; len(canonical) > 0; i++ {
+		var name, value []byte
+		name, value, canonical = cutLabel(canonical)
 		lasting := ""
-		if len(values) > 0 {
-			lasting, values = values[0], values[1:]
+		if i < len(values) {
+			lasting = values[i]
 		}
-		dst = append(dst, t.number(it.Name(), it.Value(), lasting))
+		if n := t.numberAt(i, name, value, lasting); i < len(t.last) {
+			t.last[i] = n
+		} else {
+			t.last = append(t.last, n)
+		}
 	}
-	return dst
+	t.last = t.last[:i]
+	return t.last
+}
+
+// cutLabel cuts the first label off canonical labels that were checked.
+func cutLabel(b []byte) (name, value, rest []byte) {
+	name, b = cutText(b)
+	value, rest = cutText(b)
+	return name, value, rest
+}
+
+func cutText(b []byte) (text, rest []byte) {
+	if n := int(b[0]); n < 0x80 {
+		return b[1 : 1+n], b[1+n:]
+	}
+	n, at := binary.Uvarint(b)
+	return b[at : at+int(n)], b[at+int(n):]
+}
+
+// compareLabels orders canonical labels that were checked, as labels.Compare does.
+func compareLabels(a, b []byte) int {
+	for len(a) > 0 && len(b) > 0 {
+		var x, y []byte
+		x, a = cutText(a)
+		y, b = cutText(b)
+		if string(x) != string(y) {
+			return bytes.Compare(x, y)
+		}
+	}
+	return len(a) - len(b)
 }
 
 // nameEntry is a label name of a tenant. Its pairs are [first, first+values).

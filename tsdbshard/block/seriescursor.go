@@ -27,6 +27,9 @@ type SeriesCursor struct {
 	chunks    []chunk.Chunk
 	exemplars []Exemplar
 	runs      []uint64
+	// The next series is usually in the same pages.
+	page   currentPage
+	shapes *shapesPage
 }
 
 const (
@@ -95,17 +98,20 @@ func (s *SeriesCursor) read() error {
 	}
 	s.chunks = s.chunks[:0]
 	walk := newChunkWalk(s.f, s.samples, s.cache, s.number, s.runs)
+	walk.current, walk.shapes = &s.page, s.shapes
 	for {
-		c, ok, err := walk.chunk()
+		s.chunks = append(s.chunks, chunk.Chunk{})
+		c := &s.chunks[len(s.chunks)-1]
+		ok, err := walk.read(c)
 		if err != nil {
 			return fmt.Errorf("tenant %v: %w", s.tenant, err)
 		}
 		if !ok {
+			s.chunks, s.shapes = s.chunks[:len(s.chunks)-1], walk.shapes
 			break
 		}
-		s.chunks = append(s.chunks, c)
 		if s.meet != nil {
-			s.meet(walk.page-1, &c)
+			s.meet(walk.page-1, c)
 		}
 	}
 	s.exemplars, err = s.f.appendExemplars(s.exemplars[:0], s.cache, s.number)

@@ -2,6 +2,7 @@ package block
 
 import (
 	"fmt"
+	"hash/maphash"
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
@@ -10,7 +11,7 @@ import (
 // canonical checks the pages of a canonical block.
 func (v *verifier) canonical() error {
 	c := &Canonical{file: v.f}
-	t := &tenantVerifier{v: v, cursor: c.Series()}
+	t := &tenantVerifier{v: v, cursor: c.Series(), seed: maphash.MakeSeed()}
 	t.cursor.meet = v.meet
 	t.summaries.stored.open(v.f, t.cursor.samples)
 	for e := range v.f.dir.tenants.all {
@@ -65,10 +66,16 @@ type tenantVerifier struct {
 	// Totals of the tenants so far.
 	withSeries, pairs, pieces, shapes uint64
 
-	// For each series of the current tenant: the number of its labels, then the numbers
-	// of their pairs.
-	rows   rowBuffer[uint32]
-	counts []uint32 // number of series with each pair
+	// For each pair of the current tenant: the number of series that have it, and the sum of their hashes.
+	counts []uint32
+	sums   []uint64
+	seed   maphash.Seed
+}
+
+// hashOf returns the sum of the hashes of a run of series. The hash of one is a difference, so a run takes no longer.
+// The seed is random, so two lists of series have the same sum by a chance of 2^-64.
+func (t *tenantVerifier) hashOf(start, end uint32) uint64 {
+	return maphash.Comparable(t.seed, end) - maphash.Comparable(t.seed, start)
 }
 
 func (t *tenantVerifier) tenant(e tenantEntry) error {
@@ -79,7 +86,7 @@ func (t *tenantVerifier) tenant(e tenantEntry) error {
 		}
 		return nil
 	}
-	t.rows, t.counts = nil, make([]uint32, e.pairs)
+	t.counts, t.sums = make([]uint32, e.pairs), make([]uint64, e.pairs)
 	if err := t.series(e); err != nil {
 		return err
 	}
@@ -129,10 +136,10 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		if len(chunks) > 0 {
 			t.v.found.Rows++
 		}
-		pairs, rows := t.cursor.index.pairs, t.rows.next()
-		*rows = append(append(*rows, uint32(len(pairs))), pairs...)
-		for _, p := range pairs {
+		hash := t.hashOf(i, i+1)
+		for _, p := range t.cursor.index.pairs {
 			t.counts[p]++
+			t.sums[p] += hash
 		}
 	}
 	if own.Samples != e.samples || own.MinTime != e.mint || own.MaxTime != e.maxt {
@@ -177,44 +184,21 @@ func (t *tenantVerifier) values(e tenantEntry) error {
 
 // postings checks that the lists of the label pairs match the series.
 func (t *tenantVerifier) postings(e tenantEntry) error {
-	ends := make([]uint32, len(t.counts))
-	total := uint32(0)
-	for i, n := range t.counts {
-		ends[i] = total
-		total += n
-	}
-	lists := make([]uint32, total)
-	var rest []uint32
-	for i := range e.series {
-		if len(rest) == 0 {
-			rest, t.rows = t.rows[0], t.rows[1:]
-		}
-		n := rest[0]
-		for _, p := range rest[1 : 1+n] {
-			lists[ends[p]] = i
-			ends[p]++
-		}
-		rest = rest[1+n:]
-	}
 	stored := postingsReader{t: &CanonicalTenant{f: t.v.f, entry: e, cache: t.cursor.cache}}
-	all, from := selection.Range(0, e.series), uint32(0)
-	for i, to := range ends {
-		want := lists[from:to]
-		same := true
+	all := selection.Range(0, e.series)
+	for i := range t.counts {
+		count, sum, last, ascends := uint64(0), uint64(0), uint32(0), true
 		err := stored.eachRun(uint32(i), all, func(start, end uint32) bool {
-			n := int(end - start)
-			if same = n <= len(want) && want[0] == start && want[n-1] == end-1; same {
-				want = want[n:]
-			}
-			return same
+			ascends = last <= start && start < end
+			count, sum, last = count+uint64(end-start), sum+t.hashOf(start, end), end
+			return ascends
 		})
 		if err != nil {
 			return err
 		}
-		if !same || len(want) > 0 {
+		if !ascends || count != uint64(t.counts[i]) || sum != t.sums[i] {
 			return fmt.Errorf("%w: postings of pair %d do not match the series", ErrDamaged, i)
 		}
-		from = to
 		if err := t.v.stop(); err != nil {
 			return err
 		}
