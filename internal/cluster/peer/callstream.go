@@ -18,7 +18,7 @@ import (
 
 const (
 	// maxIdleStreams is how many streams of a connection wait for a call.
-	maxIdleStreams = 32
+	maxIdleStreams = 16
 	// unaryFor is how long a node gets unary calls once it has rejected such a stream. It may be upgraded meanwhile.
 	unaryFor = time.Minute
 )
@@ -41,6 +41,7 @@ type callStream struct {
 type callStreams struct {
 	mu         sync.Mutex
 	idle       []*callStream // the last used is last
+	expiry     *time.Timer   // nil unless it is pending
 	unaryUntil time.Time
 }
 
@@ -57,15 +58,34 @@ func (c *callStreams) take(client *grpc.ClientConn, h hello) *callStream {
 	return nil
 }
 
-// put keeps a stream for the next call. It ends the oldest one if that is not needed.
+// put keeps a stream for the next call. It ends the oldest one if there are too many.
 func (c *callStreams) put(s *callStream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.used = time.Now()
 	c.idle = append(c.idle, s)
-	if oldest := c.idle[0]; len(c.idle) > maxIdleStreams || s.used.Sub(oldest.used) > idleAfter {
-		oldest.cancel()
-		c.idle = slices.Delete(c.idle, 0, 1)
+	if len(c.idle) > maxIdleStreams {
+		c.endOldestLocked()
+	}
+	if c.expiry == nil {
+		c.expiry = time.AfterFunc(idleAfter, c.expire)
+	}
+}
+
+func (c *callStreams) endOldestLocked() {
+	c.idle[0].cancel()
+	c.idle = slices.Delete(c.idle, 0, 1)
+}
+
+// expire ends the streams that no call has needed for idleAfter. Each occupies a goroutine of the other node.
+func (c *callStreams) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(c.idle) > 0 && time.Since(c.idle[0].used) >= idleAfter {
+		c.endOldestLocked()
+	}
+	if c.expiry = nil; len(c.idle) > 0 {
+		c.expiry = time.AfterFunc(idleAfter, c.expire)
 	}
 }
 
@@ -76,7 +96,10 @@ func (c *callStreams) clear() {
 	for _, s := range c.idle {
 		s.cancel()
 	}
-	c.idle = nil
+	if c.expiry != nil {
+		c.expiry.Stop()
+	}
+	c.idle, c.expiry = nil, nil
 }
 
 func (c *callStreams) needsUnary() bool {

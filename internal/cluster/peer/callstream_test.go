@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -103,4 +104,21 @@ func TestANodeOfAnOlderVersionGetsUnaryCalls(t *testing.T) {
 		require.Equal(t, "old", string(answer))
 	}
 	require.EqualValues(t, 3, calls.Load())
+}
+
+func TestIdleStreamsAreFewAndEndWhenNobodyCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var streams callStreams
+		var ended atomic.Int32
+		for range maxIdleStreams + 3 {
+			streams.put(&callStream{cancel: func() { ended.Add(1) }})
+		}
+		require.EqualValues(t, 3, ended.Load())
+		<-time.After(idleAfter / 2) // by the bubble's clock
+		streams.put(streams.take(nil, hello{}))
+		<-time.After(idleAfter)
+		require.EqualValues(t, maxIdleStreams+2, ended.Load(), "the one in use stays")
+		<-time.After(idleAfter)
+		require.EqualValues(t, maxIdleStreams+3, ended.Load())
+	})
 }

@@ -35,7 +35,7 @@ func (p *Port) Call(ctx context.Context, to quorate.NodeID, method string, body 
 		p.metrics.calls.WithLabelValues(method, outcomeOf(err)).Inc()
 		return nil, callError(to.Name, method, err)
 	}
-	answer, err := p.callOn(ctx, callee{client, &n.bulk().calls, to, to.Name}, request{method: method, body: body})
+	answer, err := p.callOn(ctx, callee{client: client, streams: &n.bulk().calls, id: to, name: to.Name}, request{method: method, body: body})
 	p.observe(ctx, to, err)
 	return answer, err
 }

@@ -62,7 +62,7 @@ func newMetrics(r prometheus.Registerer, connected func() float64) (*metrics, er
 		refused:     set.Counter("quorate_peer_refused_total", "Requests refused for their handshake: another cluster, another node, a certificate that does not fit, no membership."),
 		calls:       set.CounterVec("quorate_peer_calls_total", "Calls and streams of other nodes' methods, by outcome: ok, starting, or the kind of error.", "method", "outcome"),
 		handled:     set.CounterVec("quorate_peer_handled_total", "Calls and streams that other nodes have made here, by outcome: ok, starting, or the kind of error.", "method", "outcome"),
-		callSeconds: set.Histogram("quorate_peer_call_seconds", "Time from a unary call to its answer or error.", secondsBuckets),
+		callSeconds: set.Histogram("quorate_peer_call_seconds", "Time from a call to its answer or error.", secondsBuckets),
 		callBytes:   set.CounterVec("quorate_peer_call_bytes_total", "Bytes of calls to other nodes and of their answers and streams, by direction.", "direction"),
 	}
 	set.GaugeFunc("quorate_peer_outbound_connections", "Open connections from this node to other nodes.", connected)

@@ -53,7 +53,7 @@ func (p *Port) Probe(ctx context.Context, to quorate.NodeID, method string, body
 	if err != nil {
 		return nil, callError(to.Name, method, err)
 	}
-	answer, err := p.callOn(ctx, callee{client, &n.probe.calls, to, to.Name}, request{method: method, body: body})
+	answer, err := p.callOn(ctx, callee{client: client, streams: &n.probe.calls, id: to, name: to.Name}, request{method: method, body: body})
 	if err == nil || errors.As(err, new(*RemoteError)) {
 		return answer, err
 	}
