@@ -81,7 +81,7 @@ type Config struct {
 	// Default: four for each CPU and at least 8, because they mostly wait for the disk.
 	Openers int
 	// Workers bounds how many replicas' samples are read in parallel, for a checksum or
-	// a canonical file. Default: 2, or 1 on a single CPU.
+	// a canonical file. Default: a quarter of the CPUs, but at least 2 unless there is only one.
 	Workers int
 	// Processors are shared by flushes, seals and queries. Nil means that they do not yield to each other.
 	Processors *workers.Pool
@@ -126,7 +126,7 @@ func (c Config) withDefaults() (Config, error) {
 		c.Openers = diskWorkers()
 	}
 	if c.Workers <= 0 {
-		c.Workers = min(2, runtime.GOMAXPROCS(0))
+		c.Workers = max(min(2, runtime.GOMAXPROCS(0)), runtime.GOMAXPROCS(0)/4)
 	}
 	if c.FetchBytesPerSecond <= 0 {
 		c.FetchBytesPerSecond = defaultFetchBytesPerSecond

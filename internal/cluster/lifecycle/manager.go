@@ -99,6 +99,8 @@ func New(cfg Config) (*Manager, error) {
 	if m.shards.Metrics, err = tsdbshard.NewMetrics(cfg.Registerer); err != nil {
 		return nil, err
 	}
+	m.metrics.set.GaugeFunc("quorate_node_page_cache_bytes", "Memory of the cached pages of blocks, and of what queries have derived from them.",
+		func() float64 { return float64(m.PageCacheBytes()) })
 	if err := m.metrics.register(cfg.Registerer); err != nil {
 		return nil, fmt.Errorf("register lifecycle metrics: %w", err)
 	}

@@ -12,8 +12,18 @@ const resizeEvery = time.Second
 
 // resizePageCache lends the page cache the spare memory, until the context ends.
 func (m *Manager) resizePageCache(ctx context.Context) {
-	for m.cfg.SparePageCache != nil && waiting.For(ctx, resizeEvery) == nil {
-		m.shards.Cache.Resize(m.cfg.PageCacheBytes + m.cfg.SparePageCache())
+	if m.cfg.SparePageCache == nil {
+		return
+	}
+	tick := waiting.NewTicker(resizeEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			m.shards.Cache.Resize(m.cfg.PageCacheBytes + m.cfg.SparePageCache())
+		}
 	}
 }
 
