@@ -113,7 +113,7 @@ type Digest struct {
 	Series, Samples uint64
 }
 
-// Digest reads a slice of the view as queries would, from blocks and memory.
+// Digest reads a slice of the view from blocks and memory.
 // docs/format/checksum.md specifies what it hashes.
 func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d := digester{view: v, hash: newLogicalHash(), g: gatherAll()}

@@ -204,7 +204,7 @@ func (s *Shard) writeBlock(ctx context.Context, src *deltaSource, passing string
 	err := s.cfg.Disk.Write(unnamed, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
 		var err error
-		if summary, err = writeDelta(ctx, s.cfg.Workers.Job(), src, s.cfg.format(), buffered); err != nil {
+		if summary, err = writeDelta(ctx, src, &s.cfg, buffered); err != nil {
 			return err
 		}
 		if err := buffered.Flush(); err != nil {

@@ -12,7 +12,7 @@ import (
 
 const (
 	// A batch of flushedRows aims at a batchShare of the blocks, within these bytes.
-	minBatchBytes, maxBatchBytes, batchShare = 8 << 20, 64 << 20, 128
+	minBatchBytes, maxBatchBytes, batchShare = 8 << 20, 32 << 20, 256
 	// batchRowBytes is about the memory of a series or a record in a batch, without chunks.
 	batchRowBytes = 32
 	// batchExemplarBytes is about that of an exemplar with a trace ID.

@@ -44,7 +44,7 @@ func scatteredRig(t *testing.T, format quorate.Format) (*rig, *watchedFS) {
 	t.Helper()
 	disk := &watchedFS{FS: faultfs.New(), read: func(string, []byte) {}}
 	r := newRigOn(t, durable.Disk{FS: disk}, crashDir, openRange(0, 1000))
-	r.shard.cfg.Cache, r.shard.cfg.Format = block.NewCache(64<<10), func() quorate.Format { return format }
+	r.shard.cfg.Cache, r.shard.cfg.Format = block.NewCache(64<<20), func() quorate.Format { return format }
 	for _, times := range [][2]int{{0, 100}, {100, 120}} {
 		b := batchOf(1, 1)
 		for i := range 40 * dayMetrics {

@@ -131,6 +131,15 @@ type loadedLifetimes struct {
 	added []atomic.Bool
 }
 
+// stripeFrom returns the span of the pages from the i-th on that have the same series, and their end.
+func (l *loadedLifetimes) stripeFrom(i int) (all selection.Span, end int) {
+	all = l.pages[i]
+	for end = i + 1; end < len(l.pages) && l.pages[end].FirstRef == all.FirstRef && l.pages[end].EndRef == all.EndRef; end++ {
+		all.MinTime, all.MaxTime = min(all.MinTime, l.pages[end].MinTime), max(all.MaxTime, l.pages[end].MaxTime)
+	}
+	return all, end
+}
+
 // loadedFiles returns the blocks that may have samples in the reader's range from before the state was
 // loaded. The groups of the lifetimes then cover their pages.
 func (r *indexReader) loadedFiles() (files []*blockFile) {
@@ -176,10 +185,11 @@ func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series se
 		}
 		// The range of a page stands for its rows if it is in an archive, or cannot be read. Whoever
 		// needs its samples gets that error.
-		if rows = append(rows[:0], p); local {
-			if exact, err := f.delta.AppendRowSpans(rows[:0], i); err == nil {
-				rows = exact
-			}
+		end := i + 1
+		if rows = append(rows[:0], p); !local {
+			rows[0], end = f.lifetimes.stripeFrom(i)
+		} else if exact, err := f.delta.AppendRowSpans(rows[:0], i); err == nil {
+			rows = exact
 		}
 		v.shard.mu.Lock()
 		l := &v.st.lifetimes
@@ -189,7 +199,9 @@ func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series se
 			}
 		}
 		v.shard.mu.Unlock()
-		f.lifetimes.added[i].Store(true)
+		for added := i; added < end; added++ {
+			f.lifetimes.added[added].Store(true)
+		}
 	}
 	return nil
 }

@@ -163,9 +163,10 @@ func (r *fileRows) advance() error {
 }
 
 // writeDelta writes a block. The caller makes it durable.
-func writeDelta(ctx context.Context, job *workers.Job, src *deltaSource, format quorate.Format, w io.Writer) (block.Summary, error) {
+func writeDelta(ctx context.Context, src *deltaSource, cfg *Config, w io.Writer) (block.Summary, error) {
 	header := block.DeltaHeader{Set: src.set, Lo: src.lo, Hi: src.hi, FirstRef: src.firstRef}
-	m := &deltaMerger{src: src, job: job, g: gatherAll(), w: block.NewDeltaWriterOf(format, w, header)}
+	m := &deltaMerger{src: src, job: cfg.Workers.Job(), g: gatherAll(), w: block.NewDeltaWriterOf(cfg.format(), w, header)}
+	m.w.FitCache(cfg.Cache)
 	var err error
 	if m.rows, err = rowsOf(src.files); err != nil {
 		return block.Summary{}, err

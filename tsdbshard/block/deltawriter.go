@@ -64,7 +64,7 @@ func NewDeltaWriterOf(format quorate.Format, w io.Writer, h DeltaHeader) *DeltaW
 	d := &DeltaWriter{header: header{kind: kindDelta, delta: h}, summary: emptySummary(), tenants: make(map[quorate.TenantID]struct{})}
 	if format >= StripesFormat {
 		d.f = newFileWriter(w, format, version3, &d.header)
-		d.stripes = &stripeWriter{f: d.f, samples: samplesWriter{f: d.f, place: shapesInStripe}}
+		d.stripes = &stripeWriter{f: d.f, target: stripeTarget, samples: samplesWriter{f: d.f, place: shapesInStripe}}
 	} else {
 		d.f = newFileWriter(w, format, version1, &d.header)
 	}
@@ -74,6 +74,13 @@ func NewDeltaWriterOf(format quorate.Format, w io.Writer, h DeltaHeader) *DeltaW
 	d.exemplars = newBlobWriter(d.f, pageExemplars, exemplarsTarget)
 	d.metadata.rows = rowsWriter{f: d.f, kind: pageMetadata, target: metadataTarget}
 	return d
+}
+
+// FitCache makes the stripes smaller if the block will be read through a small cache. c may be nil.
+func (w *DeltaWriter) FitCache(c *Cache) {
+	if w.stripes != nil && c != nil {
+		w.stripes.target = int(min(max(c.max.Load()/cachedStripes, minStripeTarget), stripeTarget))
+	}
 }
 
 // enter moves to a stage, and returns an error if that stage is already over.

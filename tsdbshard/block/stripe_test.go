@@ -30,9 +30,15 @@ func (s stripedRows) chunks(series int) (chunks []chunk.Chunk) {
 
 func (s stripedRows) open(t *testing.T, options ...Option) (*Delta, *memFile) {
 	t.Helper()
+	return s.openFitted(t, nil, options...)
+}
+
+func (s stripedRows) openFitted(t *testing.T, fitted *Cache, options ...Option) (*Delta, *memFile) {
+	t.Helper()
 	var b bytes.Buffer
 	header := DeltaHeader{Set: 7, Lo: 1, Hi: 2, FirstRef: s.ref(s.series)}
 	w := NewDeltaWriterOf(StripesFormat, &b, header)
+	w.FitCache(fitted)
 	for i := range s.series {
 		require.NoError(t, w.MetricRow(s.ref(i), uint32(i%s.metrics), Newest{}, s.chunks(i)))
 	}
@@ -147,4 +153,14 @@ func TestAStripeThatMisplacesARowIsDamage(t *testing.T) {
 		}
 		require.ErrorIs(t, rows.Err(), ErrDamaged, name)
 	}
+}
+
+func TestAWalkByRefReadsEachPageOnceThroughASmallCache(t *testing.T) {
+	s, cache := fleetRows, NewCache(2<<20)
+	d, f := s.openFitted(t, cache, WithCache(cache))
+	for _, ref := range s.refs(func(int) bool { return true }) {
+		_, err := d.AppendShared(nil, ref, math.MinInt64, math.MaxInt64)
+		require.NoError(t, err)
+	}
+	require.LessOrEqual(t, f.readBytes.Load(), int64(len(f.data)))
 }

@@ -13,6 +13,9 @@ const (
 	// stripeTarget bounds the rows of a stripe, unless it has only one. Any two neighbouring pages have more
 	// than samplesTarget together, so rows begin in at most maxPlaces of them.
 	stripeTarget = maxPlaces / 2 * samplesTarget
+	// A page cache should hold cachedStripes, because a reader that goes by ref through many metrics needs all
+	// pages of a stripe in each block. Below minStripeTarget, the metrics would share too few pages.
+	cachedStripes, minStripeTarget = 16, 16 * samplesTarget
 	// headEstimate is about what a row, and each of its chunks, takes in the heads of a page.
 	headEstimate = 3
 )
@@ -21,6 +24,7 @@ const (
 type stripeWriter struct {
 	f       *fileWriter
 	samples samplesWriter
+	target  int // stripeTarget, or less
 	// firstShape is the number of shapes of earlier stripes.
 	firstShape uint64
 
@@ -75,7 +79,7 @@ func (w *stripeWriter) hasRoom(ref uint32, bytes int) bool {
 	if len(w.rows) == 0 {
 		return true
 	}
-	return ref-w.rows[0].ref < maxStripeRefs && w.bytes+w.table.memory+bytes <= stripeTarget
+	return ref-w.rows[0].ref < maxStripeRefs && w.bytes+w.table.memory+bytes <= w.target
 }
 
 // flush writes the current stripe, if any.

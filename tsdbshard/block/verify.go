@@ -19,7 +19,7 @@ import (
 // Verify reads a whole block of size bytes, of either kind, and checks every rule of
 // docs/format/block.md: checksums, order, counts, that chunks decode to what their
 // entries state, and that summaries are those of the samples. The error names page and offset and wraps ErrDamaged or ErrFormat.
-// Verify holds one page of each kind and, for a canonical block, 12 bytes for each label
+// Verify holds a stripe or one page of each kind and, for a canonical block, 12 bytes for each label
 // pair of one tenant at a time. It does not close f.
 func Verify(ctx context.Context, f durable.File, size int64) (Summary, error) {
 	return VerifyEach(ctx, f, size, nil)

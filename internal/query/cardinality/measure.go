@@ -40,7 +40,7 @@ func SizerOf(ix selection.Index, series int) (_ Sizer, oneIn uint32, _ error) {
 	return sized.Sizer(series)
 }
 
-// sampledTogether is how many neighbours are in a sample together, since they share pages.
+// sampledTogether is how many neighbours are in a sample together, since they share a stripe of each block.
 const sampledTogether = 256
 
 // Measure returns the costs of the series that match, or of all if there are no matchers.
