@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testpromql"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testsize"
+	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 const (
@@ -205,14 +207,29 @@ func (c *dashboardCheck) fetch(q *question) error {
 	return nil
 }
 
+// metElection reports whether a cluster has said that a set or the metadata had no leader. A crowded machine causes that.
+func (q *question) metElection() bool {
+	if len(q.to.nodes) == 1 {
+		return false
+	}
+	if q.status == http.StatusServiceUnavailable {
+		return true
+	}
+	got, err := testpromql.DecodeAnswer(q.body)
+	return err == nil && slices.ContainsFunc(got.Annotations, func(text string) bool { return strings.HasPrefix(text, "map_unconfirmed: ") })
+}
+
 // compare ends the round if any response is wrong, and prints the first few.
 func (c *dashboardCheck) compare(questions []*question) {
 	var wrong []string
 	for _, q := range questions {
-		if q.status == http.StatusServiceUnavailable && len(q.to.nodes) > 1 { // an election
-			testserver.Retry(c.t, q.text, func() (int, string) {
+		if q.metElection() {
+			testwait.Until(c.t, q.text, func() error {
 				require.NoError(c.t, c.fetch(q))
-				return q.status, string(q.body)
+				if q.metElection() {
+					return fmt.Errorf("%d: %.300s", q.status, q.body)
+				}
+				return nil
 			})
 		}
 		got, err := testpromql.DecodeAnswer(q.body)
