@@ -45,7 +45,7 @@ func (c *scrapeCache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-	w.Write(body) //nolint:errcheck // vmagent counts the failed scrape
+	w.Write(body) // vmagent counts the failed scrape
 }
 
 func (c *scrapeCache) get(ctx context.Context) ([]byte, error) {

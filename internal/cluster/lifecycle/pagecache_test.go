@@ -25,7 +25,7 @@ func TestThePageCacheFollowsTheSpareMemory(t *testing.T) {
 		go m.resizePageCache(ctx)
 		for _, lent := range []int64{0, 12 * mib, 2 * mib} {
 			spare.Store(lent)
-			<-time.After(2 * resizeEvery) // by the bubble's clock
+			<-time.NewTimer(2 * resizeEvery).C // by the bubble's clock
 			require.LessOrEqual(t, m.PageCacheBytes(), 4*mib+lent)
 			for range 400 {
 				cache.NewMemo().Put(selection.Key{}, nil, 64<<10)

@@ -114,11 +114,11 @@ func TestIdleStreamsAreFewAndEndWhenNobodyCalls(t *testing.T) {
 			streams.put(&callStream{cancel: func() { ended.Add(1) }})
 		}
 		require.EqualValues(t, 3, ended.Load())
-		<-time.After(idleAfter / 2) // by the bubble's clock
+		<-time.NewTimer(idleAfter / 2).C // by the bubble's clock
 		streams.put(streams.take(nil, hello{}))
-		<-time.After(idleAfter)
+		<-time.NewTimer(idleAfter).C
 		require.EqualValues(t, maxIdleStreams+2, ended.Load(), "the one in use stays")
-		<-time.After(idleAfter)
+		<-time.NewTimer(idleAfter).C
 		require.EqualValues(t, maxIdleStreams+3, ended.Load())
 	})
 }
