@@ -8,10 +8,10 @@ import (
 )
 
 // EachRow calls visit with the chunks of those ascending refs that have any, and with their positions in refs.
-// It reads each page once and caches none, so the series come in the order of the file. One that fills several
+// It reads each samples page once and caches none, so the series come in the order of the file. One that fills several
 // pages is visited for each, in order of time. The chunks are valid during the call.
 func (d *Delta) EachRow(refs []uint32, visit func(at int, chunks []chunk.Chunk) error) error {
-	b := rowBatch{refs: refs, visit: visit, rows: stripeReader{f: d.file}, page: currentPage{buffer: new(PageBuffer)}}
+	b := rowBatch{refs: refs, visit: visit, rows: stripeReader{f: d.file, cache: d.cache}, page: currentPage{buffer: new(PageBuffer)}}
 	if d.isStriped() {
 		return b.readStripes()
 	}
@@ -38,7 +38,7 @@ type rowBatch struct {
 func (b *rowBatch) readStripes() error {
 	var wanted []uint64 // the place of a row, and its position in refs
 	for at := 0; at < len(b.refs); {
-		s, err := b.rows.f.stripeOf(nil, b.refs[at])
+		s, err := b.rows.f.stripeOf(b.rows.cache, b.refs[at])
 		if err != nil {
 			return err
 		}
