@@ -29,11 +29,20 @@ type azureService struct {
 }
 
 func openAzure(name, optionsFile string) (_ service, secrets []string, err error) {
-	c := azure.DefaultConfig
-	c.PipelineConfig.MaxTries = attempts
+	c := defaultAzure()
 	if err := readOptions(optionsFile, "AZURE", &c); err != nil {
 		return nil, nil, err
 	}
+	return openAzureWith(name, c)
+}
+
+func defaultAzure() azure.Config {
+	c := azure.DefaultConfig
+	c.PipelineConfig.MaxTries = attempts
+	return c
+}
+
+func openAzureWith(name string, c azure.Config) (_ service, secrets []string, err error) {
 	c.ContainerName = cmp.Or(c.ContainerName, name)
 	if err := checkAzure(name, c); err != nil {
 		return nil, nil, err

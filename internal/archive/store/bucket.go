@@ -35,6 +35,8 @@ type bucket struct {
 	name    string
 	prefix  string   // empty, or with a slash at its end
 	secrets []string // of the options
+	// readOnly only changes the advice in errors. readOnlyStore prevents the writes.
+	readOnly bool
 }
 
 func openBucket(at Location, optionsFile string) (_ *bucket, err error) {

@@ -31,6 +31,8 @@ const (
 type directory struct {
 	root  string
 	calls chan struct{}
+	// readOnly only changes the advice in errors. readOnlyStore prevents the writes.
+	readOnly bool
 }
 
 func newDirectory(root string) *directory {
@@ -56,7 +58,11 @@ func call[T any](ctx context.Context, d *directory, run func() (T, error)) (none
 		return none, err
 	}
 	if errors.Is(failed, fs.ErrPermission) {
-		failed = fmt.Errorf("%w for UID %d; nodes with different UIDs need a common group that may write to all of %s", failed, os.Getuid(), d.root)
+		advice := "nodes with different UIDs need a common group that may write to"
+		if d.readOnly {
+			advice = "this user must be allowed to read"
+		}
+		failed = fmt.Errorf("%w for UID %d; %s all of %s", failed, os.Getuid(), advice, d.root)
 	}
 	return result, failed
 }
@@ -65,6 +71,8 @@ func call[T any](ctx context.Context, d *directory, run func() (T, error)) (none
 func (d *directory) mounted(folder string) error {
 	dir := filepath.Join(d.root, folder)
 	switch info, err := os.Stat(dir); {
+	case errors.Is(err, fs.ErrNotExist) && d.readOnly:
+		return fmt.Errorf("the directory %s does not exist: correct its path, or mount its file system", dir)
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("the directory %s does not exist: create it, or mount its file system", dir)
 	case err != nil:

@@ -75,7 +75,7 @@ func (b *bucket) explain(err error) error {
 	case denied && missing != nil:
 		text = fmt.Sprintf("no keys are set, and there are %s; the store says: %s", b.withoutSecrets(missing.Error()), text)
 	case denied && source != "":
-		text = fmt.Sprintf("the store rejects the credentials from %s, which must allow to put, get, list and delete the objects: %s", source, text)
+		text = fmt.Sprintf("the store rejects the credentials from %s, which must allow to %s the objects: %s", source, b.operations(), text)
 	case missing != nil:
 		text = fmt.Sprintf("%s%s; the request was unsigned, with %s", b.hint(code), text, b.withoutSecrets(missing.Error()))
 	default:
@@ -92,11 +92,19 @@ func (b *bucket) hint(code string) string {
 	case "AuthenticationFailed":
 		return "the store does not accept the account and its key: "
 	case "AccessDenied", "AuthorizationFailure", "AuthorizationPermissionMismatch":
-		return "the keys are missing or wrong, or they may not put, get, list and delete the objects: "
+		return "the keys are missing or wrong, or they may not " + b.operations() + " the objects: "
 	case "NoSuchBucket", "ContainerNotFound":
 		return fmt.Sprintf("the bucket %q does not exist: ", b.name)
 	}
 	return ""
+}
+
+// operations names what the credentials must allow.
+func (b *bucket) operations() string {
+	if b.readOnly {
+		return "get and list"
+	}
+	return "put, get, list and delete"
 }
 
 // withoutSecrets returns a text on one line, without the keys and signatures that a library or a

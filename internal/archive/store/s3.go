@@ -31,11 +31,21 @@ type s3Service struct {
 }
 
 func openS3(name, optionsFile string) (_ service, secrets []string, err error) {
-	c := s3.DefaultConfig
-	c.Endpoint, c.MaxRetries, c.PartSize, c.PutUserMetadata = "s3.amazonaws.com", attempts, 0, nil
+	c := defaultS3()
+	c.Endpoint = "s3.amazonaws.com"
 	if err := readOptions(optionsFile, "S3", &c); err != nil {
 		return nil, nil, err
 	}
+	return openS3With(name, c)
+}
+
+func defaultS3() s3.Config {
+	c := s3.DefaultConfig
+	c.MaxRetries, c.PartSize, c.PutUserMetadata = attempts, 0, nil
+	return c
+}
+
+func openS3With(name string, c s3.Config) (_ service, secrets []string, err error) {
 	c.Bucket, c.PartSize = cmp.Or(c.Bucket, name), cmp.Or(c.PartSize, PartBytes)
 	if err := checkS3(name, c); err != nil {
 		return nil, nil, err

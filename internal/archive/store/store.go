@@ -6,6 +6,7 @@
 //  2. Only the absence of an object wraps fs.ErrNotExist. A missing bucket or directory does not.
 //  3. No error contains a key.
 //  4. Every call returns when its context ends. A library that waits for credentials may delay that by credentialsWait.
+//  5. A store that another system's file describes is never written to (OpenBucketFile).
 package store
 
 import (
@@ -82,6 +83,14 @@ func (l Location) String() string {
 	return (&url.URL{Scheme: l.scheme, Host: l.bucket, Path: "/" + l.path}).String()
 }
 
+// Directory returns the absolute path of a file:// location. ok is false for a bucket.
+func (l Location) Directory() (dir string, ok bool) {
+	if l.scheme != "file" {
+		return "", false
+	}
+	return "/" + l.path, true
+}
+
 // Parent splits off the last element of the path.
 func (l Location) Parent() (parent Location, last string) {
 	dir, last := path.Split(l.path)
@@ -92,8 +101,8 @@ func (l Location) Parent() (parent Location, last string) {
 // Open returns the store at a location. It sends no request. optionsFile is the path of a file
 // with the endpoint and keys of a bucket, or empty. A directory ignores it.
 func Open(at Location, optionsFile string) (Store, error) {
-	if at.scheme == "file" {
-		return newDirectory("/" + at.path), nil
+	if dir, ok := at.Directory(); ok {
+		return newDirectory(dir), nil
 	}
 	return openBucket(at, optionsFile)
 }

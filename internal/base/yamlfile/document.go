@@ -57,7 +57,7 @@ func Parse(name string, text []byte, maxAliasBytes int) (root *yaml.Node, _ erro
 // Documents returns all documents of a text, also the empty ones, as nodes of kind DocumentNode.
 // Their aliases may stand for maxAliasBytes in all.
 func Documents(text []byte, maxAliasBytes int) ([]*yaml.Node, *Error) {
-	text = toUTF8(text)
+	text = ToUTF8(text)
 	documents, err := decode(text)
 	if err != nil {
 		return nil, syntaxError(text, err)
@@ -80,8 +80,8 @@ func decode(text []byte) (documents []*yaml.Node, _ error) {
 	}
 }
 
-// toUTF8 converts a text as its byte order mark says, and removes the mark.
-func toUTF8(text []byte) []byte {
+// ToUTF8 converts a text as its byte order mark says, and removes the mark.
+func ToUTF8(text []byte) []byte {
 	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces invalid input, and does not fail
 	return text
 }

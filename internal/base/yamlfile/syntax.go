@@ -37,7 +37,7 @@ var (
 // CheckInvisible returns the first line that has an invisible character before any quote or comment.
 func CheckInvisible(text []byte) *Error {
 	number := 0
-	for line := range bytes.Lines(toUTF8(text)) {
+	for line := range bytes.Lines(ToUTF8(text)) {
 		number++
 		if reason := slipOf(line, invisibleSlips); reason != "" {
 			return &Error{Line: number, Reason: reason}
