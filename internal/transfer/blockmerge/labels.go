@@ -1,0 +1,138 @@
+package blockmerge
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
+)
+
+// ExternalLabels selects the external labels of a block that are added to its series.
+// The zero value selects all.
+type ExternalLabels struct {
+	// Only, unless nil, lists the labels to add.
+	Only []string
+	// Replica lists the labels that only tell copies of a series apart. They are left out, whether
+	// the block or the series has them.
+	Replica []string
+	// Added are more external labels, for blocks that do not have them: the blocks of a
+	// Prometheus have none, although it sends them by remote write.
+	Added map[string]string
+}
+
+// isInternal reports whether a store uses a label to organize its blocks. Such labels
+// are never added to series.
+func isInternal(name string) bool { return strings.HasPrefix(name, "__") }
+
+// naming says what becomes of the labels of a block's series.
+type naming struct {
+	// visible are the labels that selectors see beside a series' own. added are those that it gets.
+	visible map[string]string
+	added   labels.Labels
+	// omitted are left out, although they may tell the series from those of other blocks.
+	omitted map[string]string
+	// replica has the block's replica labels. The series may have the others, ofSeries.
+	replica  labels.Labels
+	ofSeries []string
+}
+
+func (o *Options) naming(b *tsdbblock.Block) *naming {
+	e := &o.External
+	n := &naming{visible: map[string]string{}, omitted: map[string]string{}}
+	maps.Copy(n.visible, e.Added)
+	added, replica := maps.Clone(n.visible), map[string]string{}
+	for name, value := range b.Labels() {
+		switch {
+		case value == "":
+			continue
+		case name == o.TenantLabel:
+		case name == "__replica__" || slices.Contains(e.Replica, name):
+			replica[name] = value
+		case name == "__org_id__": // different tenants may have the same series
+			n.omitted[name] = value
+		case isInternal(name):
+		case e.Only != nil && !slices.Contains(e.Only, name):
+			n.omitted[name] = value
+		default:
+			added[name] = value
+		}
+		n.visible[name] = value
+	}
+	n.added, n.replica = labels.FromMap(added), labels.FromMap(replica)
+	// If the block has the label, that of a series means something else, such as the replica of a database.
+	n.ofSeries = slices.DeleteFunc(slices.Clone(e.Replica), n.replica.Has)
+	return n
+}
+
+// checkMerge returns an error if two blocks of a tenant differ in a label that is left out.
+func checkMerge(a, b *chosen) error {
+	for _, omitted := range []map[string]string{a.naming.omitted, b.naming.omitted} {
+		for _, name := range slices.Sorted(maps.Keys(omitted)) {
+			if one, other := a.naming.omitted[name], b.naming.omitted[name]; one != other {
+				return fmt.Errorf("blocks %s and %s would be merged, but differ in the external label %s (%q and %q): take it with --external-labels, name it with --replica-label if they are copies of the same series, or with --tenant-label if it names their tenants",
+					a.Name, b.Name, name, one, other)
+			}
+		}
+	}
+	return nil
+}
+
+// selects reports whether a series matches a selector, before any label is dropped. Without selectors, all do.
+func (n *naming) selects(selectors [][]*labels.Matcher, own labels.Labels) bool {
+	return matchesAny(selectors, func(m *labels.Matcher) bool {
+		value := own.Get(m.Name)
+		if value == "" {
+			value = n.visible[m.Name]
+		}
+		return m.Matches(value)
+	})
+}
+
+// maySelect reports whether the block's external labels agree with a selector.
+func (n *naming) maySelect(selectors [][]*labels.Matcher) bool {
+	return matchesAny(selectors, func(m *labels.Matcher) bool {
+		value, external := n.visible[m.Name]
+		return !external || m.Matches(value)
+	})
+}
+
+func matchesAny(selectors [][]*labels.Matcher, matches func(*labels.Matcher) bool) bool {
+	fails := func(m *labels.Matcher) bool { return !matches(m) }
+	return len(selectors) == 0 || slices.ContainsFunc(selectors, func(all []*labels.Matcher) bool { return !slices.ContainsFunc(all, fails) })
+}
+
+// rename returns the labels under which a series is stored.
+func (n *naming) rename(own labels.Labels, builder *labels.Builder) labels.Labels {
+	if slices.ContainsFunc(n.ofSeries, own.Has) {
+		builder.Reset(own)
+		own = builder.Del(n.ofSeries...).Labels()
+	}
+	return Extend(own, n.added, builder)
+}
+
+// replicaOf returns the replica labels of a series and its block.
+func (n *naming) replicaOf(own labels.Labels, builder *labels.Builder) labels.Labels {
+	if len(n.ofSeries) == 0 {
+		return n.replica
+	}
+	return Extend(own.MatchLabels(true, n.ofSeries...), n.replica, builder)
+}
+
+// Extend adds external labels to those of a series. A series' own label takes precedence, as in
+// Prometheus' remote write.
+func Extend(own, external labels.Labels, builder *labels.Builder) labels.Labels {
+	if external.IsEmpty() {
+		return own
+	}
+	builder.Reset(own)
+	external.Range(func(l labels.Label) {
+		if !own.Has(l.Name) {
+			builder.Set(l.Name, l.Value)
+		}
+	})
+	return builder.Labels()
+}

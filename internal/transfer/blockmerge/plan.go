@@ -1,0 +1,172 @@
+package blockmerge
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
+)
+
+// Options say which samples of the blocks are imported, and under which labels.
+type Options struct {
+	// Span and Selectors select samples. Selectors also see the external labels that are left out.
+	Span      Span
+	Selectors [][]*labels.Matcher
+	External  ExternalLabels
+	// Downsampled takes the times without raw blocks from downsampled ones. There, the series that match
+	// Counters are counters, whatever their names.
+	Downsampled bool
+	Counters    [][]*labels.Matcher
+	// TenantLabel is the external label that names a block's tenant. Without it, the block's folder does.
+	TenantLabel string
+	// FromTenant, unless empty, is the only tenant that is read. ToTenant, unless empty, gets all samples.
+	FromTenant, ToTenant string
+}
+
+// Plan is what an import reads of some blocks, and in which order.
+type Plan struct {
+	Sources []*Source
+	// Parts are in the order of their days.
+	Parts   []*Part
+	LeftOut []LeftOut
+	// Unselected counts the blocks that the selectors exclude. Tenants are those that are left out.
+	Unselected int
+	Tenants    []string
+}
+
+// NewPlan plans the import of blocks.
+func NewPlan(ctx context.Context, blocks []*tsdbblock.Block, o *Options) (*Plan, error) {
+	p := &Plan{}
+	byTenant, err := p.byTenant(blocks, o)
+	if err != nil {
+		return nil, err
+	}
+	for _, tenant := range slices.Sorted(maps.Keys(byTenant)) {
+		read, left := o.choose(byTenant[tenant])
+		p.LeftOut = append(p.LeftOut, slices.DeleteFunc(left, func(l LeftOut) bool { return !o.naming(l.Block).maySelect(o.Selectors) })...)
+		if read, err = p.selected(ctx, read, o); err != nil {
+			return nil, err
+		}
+		if err := p.addSources(cmp.Or(o.ToTenant, tenant), read, o); err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range p.Sources {
+		p.Parts = append(p.Parts, s.parts()...)
+	}
+	slices.SortStableFunc(p.Parts, func(a, b *Part) int { return cmp.Compare(a.Span.Min, b.Span.Min) })
+	return p, nil
+}
+
+// byTenant returns the blocks of the tenants that are read, each once. Those of no tenant have the empty name.
+func (p *Plan) byTenant(blocks []*tsdbblock.Block, o *Options) (map[string][]*chosen, error) {
+	byTenant, others, seen := map[string][]*chosen{}, map[string]bool{}, map[string]bool{}
+	for _, b := range blocks {
+		c, tenant := &chosen{Block: b, naming: o.naming(b), series: b.Meta.Stats.NumSeries}, b.Tenant
+		named := tenant != ""
+		if o.TenantLabel != "" && b.HasMeta {
+			tenant, named = b.Labels()[o.TenantLabel], true
+		}
+		// Of two copies of a block, a usable one is not hidden by the other.
+		key := fmt.Sprint(tenant, b.Meta.ULID, c.writer(), o.unusable(b))
+		switch {
+		case named && o.FromTenant != "" && tenant != o.FromTenant:
+			others[cmp.Or(tenant, "(none)")] = true
+		case b.TenantDeleted && o.FromTenant == "":
+			others[tenant+" (deleted)"] = true
+		case !seen[key]:
+			seen[key] = true
+			byTenant[tenant] = append(byTenant[tenant], c)
+		}
+	}
+	p.Tenants = slices.Sorted(maps.Keys(others))
+	if len(byTenant) == 0 && len(others) > 0 {
+		return nil, fmt.Errorf("no blocks are selected, since all are of the tenants %q: --source-tenant says which of them goes to --tenant", p.Tenants)
+	}
+	return byTenant, nil
+}
+
+// selected returns the blocks that may have selected series. It counts the series of those in directories.
+// A bucket's block is judged by its external labels, so that it need not be downloaded.
+func (p *Plan) selected(ctx context.Context, blocks []*chosen, o *Options) (some []*chosen, _ error) {
+	if len(o.Selectors) == 0 {
+		return blocks, nil
+	}
+	for _, b := range blocks {
+		agrees := b.naming.maySelect(o.Selectors)
+		if dir, local := b.Directory(); local && o.mayHaveSelected(b.Block) {
+			switch series, err := countSelected(ctx, dir, b.naming, o.Selectors); {
+			case err == nil:
+				b.series, agrees = series, agrees || series > 0 // a series may have the label itself
+			case !errors.Is(err, tsdbblock.ErrDamaged): // which the import reports when it gets there
+				return nil, fmt.Errorf("block %s: %w", b.Name, err)
+			}
+		}
+		if agrees {
+			some = append(some, b)
+		}
+	}
+	p.Unselected += len(blocks) - len(some)
+	return some, nil
+}
+
+func countSelected(ctx context.Context, dir string, n *naming, selectors [][]*labels.Matcher) (series uint64, err error) {
+	r, err := tsdbblock.Open(dir)
+	if err != nil {
+		return 0, err
+	}
+	err = r.Scan(ctx, func(e *tsdbblock.Entry) error {
+		if n.selects(selectors, e.Labels) {
+			series++
+		}
+		return nil
+	})
+	return series, errors.Join(err, r.Close())
+}
+
+// addSources groups the blocks of a tenant by the labels that their series get.
+func (p *Plan) addSources(tenant string, blocks []*chosen, o *Options) error {
+	byLabels := map[string]*Source{}
+	var first *chosen
+	for _, b := range blocks {
+		if hasSeries := len(o.Selectors) == 0 || b.series > 0; hasSeries {
+			first = cmp.Or(first, b)
+			if err := checkMerge(first, b); err != nil {
+				return err
+			}
+		}
+		key := b.naming.added.String()
+		if byLabels[key] == nil {
+			byLabels[key] = &Source{Tenant: tenant, Labels: b.naming.added, options: o}
+		}
+		byLabels[key].blocks = append(byLabels[key].blocks, b)
+	}
+	for _, key := range slices.Sorted(maps.Keys(byLabels)) {
+		p.Sources = append(p.Sources, byLabels[key])
+	}
+	return nil
+}
+
+// Missed returns the blocks that are left out, although they may have samples that no other block has.
+func (p *Plan) Missed() []LeftOut {
+	return slices.DeleteFunc(slices.Clone(p.LeftOut), func(l LeftOut) bool { return !l.Missed })
+}
+
+// IsDamaged reports whether the block is left out because of its damage.
+func (l LeftOut) IsDamaged() bool {
+	return l.Damage != nil && l.Reason != reasonMarked && l.Reason != reasonDownsampled
+}
+
+// String names the block, its time and the reason.
+func (l LeftOut) String() string {
+	if !l.HasMeta {
+		return fmt.Sprintf("%s: %s", l.Name, l.Reason)
+	}
+	return fmt.Sprintf("%s (%s): %s", l.Name, spanOf(l.Block), l.Reason)
+}

@@ -1,0 +1,169 @@
+package blockmerge
+
+import (
+	"math"
+	"time"
+)
+
+// The servers of an HA pair scrape a target at different moments, and a sample has the time at which its scrape
+// began. So a slow scrape sees a later value than the other server's next one. In a mixture of both, the counter
+// falls, and PromQL counts its whole value again. A series therefore takes all samples of its first replica, and those of
+// the next one only in the gaps, at a safe distance from their ends.
+//
+// Each decision depends only on samples within marginFor, so a day needs no state from the day before.
+
+const (
+	// longestInterval is the most that is assumed between two scrapes.
+	longestInterval = 10 * time.Minute
+	// clockSkew (ms) is how far the clocks of two servers may differ without a false reset.
+	clockSkew = int64(time.Minute / time.Millisecond)
+)
+
+// marginFor returns the time (ms) around a sample that decides whether it is taken.
+func marginFor(resolution time.Duration) int64 {
+	return 3 * max(longestInterval, resolution).Milliseconds()
+}
+
+// filler is a replica whose samples fill the gaps of others.
+type filler struct {
+	samples []sample
+	// resolution (ms) is that of its downsampled blocks, or 0.
+	resolution int64
+}
+
+// gap is the time between two neighbouring samples that are no staleness markers. Either may be nil.
+type gap struct {
+	before, after *sample
+	// markers are the staleness markers in it.
+	markers []sample
+	// first and end enclose the filler's samples in it.
+	first, end int
+}
+
+// fill appends the samples of have, and between them those that the filler adds. All are in order of time.
+func (f *filler) fill(to, have []sample) []sample {
+	var g gap
+	for from := 0; ; {
+		next := from
+		for next < len(have) && have[next].isStale() {
+			next++
+		}
+		g.markers, g.after = have[from:next], nil
+		if next < len(have) {
+			g.after = &have[next]
+		}
+		for g.end < len(f.samples) && (g.after == nil || f.samples[g.end].t < g.after.t) {
+			g.end++
+		}
+		to = f.fillGap(to, &g)
+		if g.after == nil {
+			return to
+		}
+		to = append(to, *g.after)
+		if g.end < len(f.samples) && f.samples[g.end].t == g.after.t {
+			g.end++
+		}
+		g.before, g.first, from = g.after, g.end, next+1
+	}
+}
+
+// fillGap appends what the series has within a gap.
+func (f *filler) fillGap(to []sample, g *gap) []sample {
+	first, end := g.first, g.end
+	for first < end && !f.mayFollow(g, first) {
+		first++
+	}
+	for end > first && !f.mayPrecede(g, end-1) {
+		end--
+	}
+	if first == end {
+		return append(to, g.markers...)
+	}
+	// A marker is wrong if the other server has still seen the series.
+	for _, marker := range g.markers {
+		if f.samples[first].t-marker.t > 2*f.interval(first) {
+			to = append(to, marker)
+		}
+	}
+	if end < g.end && f.samples[end].isStale() && g.distanceToEnd(f.samples[end].t) >= f.interval(end-1)/2 {
+		end++
+	}
+	f.samples[first].forgetReset()
+	if g.after != nil {
+		g.after.forgetReset()
+	}
+	return append(to, f.samples[first:end]...)
+}
+
+func (g *gap) distanceToEnd(t int64) int64 {
+	if g.after == nil {
+		return math.MaxInt64
+	}
+	return g.after.t - t
+}
+
+// mayFollow reports whether the filler's sample n may come after the start of a gap.
+func (f *filler) mayFollow(g *gap, n int) bool {
+	s := &f.samples[n]
+	if g.before == nil || s.isStale() {
+		return !s.isStale()
+	}
+	if f.isCopy(g.first-1, g.before) && (g.after == nil || f.isCopy(g.end, g.after)) {
+		return true
+	}
+	interval := f.interval(n)
+	if g.after != nil && 2*(g.after.t-g.before.t) <= 3*interval {
+		return false // no scrape is missing
+	}
+	overlapped := g.first > 0 && s.t-f.samples[g.first-1].t <= 2*safeDistance(interval)
+	return isApart(g.before, s, interval, overlapped)
+}
+
+// mayPrecede reports whether the filler's sample n may come before the end of a gap.
+func (f *filler) mayPrecede(g *gap, n int) bool {
+	s := &f.samples[n]
+	if g.after == nil || s.isStale() || f.isCopy(g.end, g.after) {
+		return !s.isStale()
+	}
+	interval := f.interval(n)
+	overlapped := g.end < len(f.samples) && f.samples[g.end].t-s.t <= 2*safeDistance(interval)
+	return isApart(s, g.after, interval, overlapped)
+}
+
+// isCopy reports whether the filler's sample n is the same as another. Then both replicas have stored one
+// server's samples, as receivers do, and any that one of them lacks belongs to the series.
+func (f *filler) isCopy(n int, other *sample) bool {
+	if n < 0 || n >= len(f.samples) || f.resolution > 0 {
+		return false
+	}
+	return f.samples[n].t == other.t && math.Float64bits(f.samples[n].v) == math.Float64bits(other.v)
+}
+
+func safeDistance(interval int64) int64 { return max(interval*3/2, clockSkew) }
+
+// isApart reports whether the samples of two replicas may be neighbours. A fall between them must be a true one, so it
+// needs more distance than a slow scrape can explain, and than their clocks can if both servers were scraping.
+func isApart(earlier, later *sample, interval int64, overlapped bool) bool {
+	least := interval / 2
+	if later.v < earlier.v {
+		least = interval * 9 / 10
+		if overlapped {
+			least = safeDistance(interval)
+		}
+	}
+	return later.t-earlier.t >= least
+}
+
+// interval estimates the time (ms) between the filler's scrapes at its sample n.
+func (f *filler) interval(n int) int64 {
+	if f.resolution > 0 {
+		return f.resolution
+	}
+	interval := longestInterval.Milliseconds()
+	for _, other := range [...]int{n - 1, n + 1} {
+		if other >= 0 && other < len(f.samples) && !f.samples[other].isStale() {
+			interval = min(interval, max(f.samples[other].t-f.samples[n].t, f.samples[n].t-f.samples[other].t))
+		}
+	}
+	return interval
+}
