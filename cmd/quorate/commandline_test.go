@@ -76,7 +76,7 @@ func TestVersionIsPrinted(t *testing.T) {
 func TestHelpOfACommandSaysWhatItTakes(t *testing.T) {
 	for command, wants := range map[string][]string{
 		"serve":  {"--data.dir=DIR", "SIGHUP reloads the configuration"},
-		"import": {"<PATH> ...", "--url=URL", "--tenant=NAME", "--tenant-header=HEADER", "--match=SELECTOR", "--from=TIME", "--to=TIME", "--external-labels=NAME,...", "--replica-label=NAME", "--source-tenant=NAME", "--add-label=NAME=VALUE", "--replace", "--admin-url=URL", "--batch-samples=N", "--concurrency=N", "--state=FILE", "--dry-run", "--continue-on-error", "--give-up-after=DURATION", "snapshot"},
+		"import": {"<PATH> ...", "--url=URL", "--tenant=NAME", "--tenant-header=HEADER", "--match=SELECTOR", "--from=TIME", "--to=TIME", "--external-labels=NAME,...", "--replica-label=NAME", "--source-tenant=NAME", "--add-label=NAME=VALUE", "--replace", "--admin-url=URL", "--batch-samples=N", "--concurrency=N", "--state=FILE", "--dry-run", "--continue-on-error", "--give-up-after=DURATION", "snapshot", "--downsampled", "--counters=SELECTOR", "--tenant-label=NAME", "--scratch-dir=DIR", "--no-check"},
 		"export": {"--url=URL", "--from=TIME", "--to=TIME", "--match=SELECTOR", "--block-span=DURATION", "--start-timestamps", "--allow-incomplete", "--output=DIR", "promtool"},
 		"verify": {"<DIR>", "--json", "--verbose", "exit code"},
 		"ctl":    {"nodes", "buckets", "sets", "controllers"},
@@ -116,6 +116,7 @@ func TestWrongArgumentsOfAToolHaveACodeOfTheirOwn(t *testing.T) {
 		"a label without a value":         {[]string{"import", "--add-label=cluster", "x"}, `--add-label="cluster": want NAME=VALUE`, exitUsage},
 		"a metric's name for all series":  {[]string{"import", "--add-label=__name__=up", "x"}, "want NAME=VALUE", exitUsage},
 		"a label with two values":         {[]string{"import", "--add-label=a=1", "--add-label=a=2", "x"}, "the label a is given twice", exitUsage},
+		"counters among raw samples":      {[]string{"import", "--counters=up", "x"}, "--counters needs --downsampled", exitUsage},
 		"a replacement without an admin":  {[]string{"import", "--replace", "x"}, "--admin-url", exitUsage},
 		"a bad time":                      {[]string{"import", "--from=20.11.2026", "x"}, `"20.11.2026" is`, exitUsage},
 		"a path that is not there":        {[]string{"import", "--state=", t.TempDir() + "/x"}, "no such file", exitFailed},

@@ -6,11 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
-
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/transfer/interchange"
@@ -19,6 +15,7 @@ import (
 // importCommand writes the samples of files and of other servers to a server.
 type importCommand struct {
 	endpointFlags
+	blockFlags
 	storedFlags
 	optionsFlag
 	pointFlags
@@ -26,25 +23,26 @@ type importCommand struct {
 	Match           []string `name:"match" sep:"none" placeholder:"SELECTOR" help:"Import only series that match, such as '{job=\"node\"}'. May be given several times; a series must match at least one."`
 	From            *instant `name:"from" placeholder:"TIME" help:"Import samples at or after this time (RFC 3339, a date, or seconds or milliseconds since 1970)."`
 	To              *instant `name:"to" placeholder:"TIME" help:"Import samples before this time."`
-	ExternalLabels  string   `name:"external-labels" default:"all" placeholder:"NAME,..." help:"The external labels of Thanos' blocks to add to their series: all, none, or a list (default ${default})."`
-	ReplicaLabel    []string `name:"replica-label" placeholder:"NAME" help:"An external label to leave out because it only distinguishes copies of the same series. May be given several times."`
-	SourceTenant    string   `name:"source-tenant" placeholder:"NAME" help:"The tenant to read from a server or from Quorate's own files, if it has another name there than --tenant."`
+	SourceTenant    string   `name:"source-tenant" placeholder:"NAME" help:"The tenant to read from a bucket, a server or Quorate's own files, if it has another name there than --tenant."`
 	AddLabel        []string `name:"add-label" sep:"none" placeholder:"NAME=VALUE" help:"Add this label to series that lack it, such as an external label, which the blocks of a Prometheus do not have. May be given several times."`
 	Replace         bool     `name:"replace" help:"Before writing a block, delete the server's samples of the block's series in the block's time range, so that the block's values replace them. Without this flag, the first value of a series at a timestamp stays. Requires --admin-url."`
 	AdminURL        *baseURL `name:"admin-url" placeholder:"URL" help:"The admin listener of the same server, such as http://127.0.0.1:9242, for --replace."`
 	BatchSamples    int      `name:"batch-samples" default:"20000" placeholder:"N" help:"Approximate number of samples per request (default ${default})."`
 	Concurrency     int      `name:"concurrency" default:"2" placeholder:"N" help:"Maximum number of requests in flight (default ${default})."`
 	State           string   `name:"state" default:"quorate-import.state" placeholder:"FILE" help:"File that records the progress (default ./${default}). To resume after an interruption, run the same command again. Empty records nothing."`
-	DryRun          bool     `name:"dry-run" help:"Print what would be imported without sending anything."`
-	ContinueOnError bool     `name:"continue-on-error" help:"Skip and count samples that the server rejects."`
+	DryRun          bool     `name:"dry-run" help:"Print the plan without sending anything."`
+	ContinueOnError bool     `name:"continue-on-error" help:"Skip and count samples that the server rejects, and skip what cannot be read of damaged blocks."`
+	NoCheck         bool     `name:"no-check" help:"Do not read a few series of each day back at the end."`
 	GiveUpAfter     duration `name:"give-up-after" default:"10m" placeholder:"DURATION" help:"How long to retry while the server is unreachable or overloaded (default ${default})."`
 
-	Paths []string `arg:"" name:"PATH" help:"A TSDB data directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090. Or Quorate's own files: a data directory, a replica's directory, or a sealed file. Or the URL of an archive."`
+	Paths []string `arg:"" name:"PATH" help:"The bucket.yml of Thanos, or the configuration file of Mimir or Cortex. Or a directory with blocks, a single block, an OpenMetrics file, or the URL of a running Prometheus, such as http://127.0.0.1:9090. Or Quorate's own files: a data directory, a replica's directory, or a sealed file. Or the URL of an archive."`
 }
 
 // Help returns the detailed help.
 func (*importCommand) Help() string {
-	return `Blocks are read in order of time and never changed. Samples that Prometheus still has in its head (the WAL, about the last two to three hours) are not in a block and are not imported. To import them, too, create a snapshot (POST /api/v1/admin/tsdb/snapshot) and import that.
+	return `Blocks are imported day by day and never changed. The plan comes first: it shows the times, holes and damaged blocks of each cluster and tenant. A bucket's blocks are downloaded once, and each stays in --scratch-dir until its last day is sent. At the end, a few series of each day are read back and compared.
+
+Samples that Prometheus still has in its head (the WAL, about the last two to three hours) are not in a block and are not imported. To import them, too, create a snapshot (POST /api/v1/admin/tsdb/snapshot) and import that.
 
 The samples of a running server (a URL) are read by remote read, two hours at a time, from its oldest sample until now. This includes the head. Prometheus adds its external labels. Run the command again later to import what has come since. Remote read has user and password from the URL, and the tenant in X-Scope-OrgID.
 
@@ -84,8 +82,12 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	if err != nil {
 		return usageError{err}
 	}
+	paths, buckets, err := openBuckets(paths)
+	if err != nil {
+		return usageError{err}
+	}
 	stored, err := c.stored(c.SourceTenant)
-	if err = errors.Join(err, c.checkArchive()); err != nil {
+	if err = errors.Join(err, c.checkArchive(), c.checkCounters()); err != nil {
 		return usageError{err}
 	}
 	if !c.DryRun && stored == (interchange.StoredConfig{}) {
@@ -94,7 +96,9 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 		}
 	}
 	cfg := interchange.ImportConfig{
-		Stored: stored, External: external, Replace: c.Replace, Admin: admin,
+		Stored: stored, External: external, Replace: c.Replace, Admin: admin, Buckets: buckets, Check: !c.NoCheck,
+		Blocks:   interchange.BlocksConfig{Downsampled: c.Downsampled, Counters: c.Counters, TenantLabel: c.TenantLabel, ScratchDir: c.ScratchDir},
+		Planned:  func(plan *interchange.BlockPlan) { c.showPlan(screen, p.stdout, plan) },
 		Endpoint: server, Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},
 		BatchSamples: c.BatchSamples, Concurrency: c.Concurrency, StateFile: c.State, DryRun: c.DryRun,
 		ContinueOnError: c.ContinueOnError, Patience: time.Duration(c.GiveUpAfter), Logger: screen.logger(),
@@ -106,12 +110,17 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	screen.announce("looking for samples to import")
 	report, err := c.importFrom(ctx, cfg)
 	screen.close()
+	return c.conclude(ctx, p, report, err)
+}
+
+// conclude prints the result of an import, and returns its error.
+func (c *importCommand) conclude(ctx context.Context, p process, report interchange.ImportReport, err error) error {
 	err = errors.Join(err, printStored(p.stdout, report))
 	if c.DryRun && err == nil {
 		return printPlan(p.stdout, report)
 	}
-	if report.Requests > 0 || err == nil {
-		err = errors.Join(err, printImport(p.stdout, report, c.Replace))
+	if report.Requests > 0 || report.Check.Days > 0 || err == nil {
+		err = errors.Join(err, printCheck(p.stdout, report), printImport(p.stdout, report, c.Replace))
 	}
 	if err == nil && report.Series == 0 && len(c.Match) > 0 {
 		_, err = fmt.Fprintln(p.stderr, "note: nothing was sent; --match has selected no samples that were not imported before")
@@ -145,32 +154,6 @@ func (c *importCommand) sources() (paths []string, servers []interchange.Endpoin
 		servers = append(servers, interchange.Endpoint{URL: from.url(), Tenant: cmp.Or(c.SourceTenant, c.Tenant)})
 	}
 	return paths, servers, nil
-}
-
-// external returns the selected external labels.
-func (c *importCommand) external() (interchange.ExternalLabels, error) {
-	e := interchange.ExternalLabels{Replica: c.ReplicaLabel, Added: make(map[string]string, len(c.AddLabel))}
-	for _, text := range c.AddLabel {
-		name, value, _ := strings.Cut(text, "=")
-		if name == "" || name == labels.MetricName || value == "" {
-			return e, fmt.Errorf("--add-label=%q: want NAME=VALUE with the name of a label", text)
-		}
-		if e.Added[name] != "" {
-			return e, fmt.Errorf("--add-label=%q: the label %s is given twice", text, name)
-		}
-		e.Added[name] = value
-	}
-	switch c.ExternalLabels {
-	case "all":
-	case "none":
-		e.Only = []string{}
-	default:
-		e.Only = strings.Split(c.ExternalLabels, ",")
-		if slices.Contains(e.Only, "") {
-			return e, fmt.Errorf("--external-labels=%q: want all, none, or names separated by commas", c.ExternalLabels)
-		}
-	}
-	return e, nil
 }
 
 // printPlan prints the plan of an import.

@@ -84,6 +84,11 @@ func newDeleter(cfg *ImportConfig) *deleter {
 	}
 }
 
+// of returns a deleter for another tenant, unless the name is empty.
+func (d *deleter) of(tenant string) *deleter {
+	return &deleter{source: d.source.of(tenant), admin: d.admin.of(tenant), reading: d.reading, writing: d.writing, retrier: d.retrier}
+}
+
 // take returns the number of series deleted since the last call.
 func (d *deleter) take() uint64 {
 	n := d.deleted

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 // errDeltas ends the first read of an export whose tenant turns out to have deltas.
@@ -19,16 +21,20 @@ func (x *exporter) noteDeltas() error {
 	return x.state.save(x.cfg.Dir)
 }
 
-// markDeltas sets deltas in blocks. It reads the state of each export once, since that lists all its blocks.
-func markDeltas(blocks []blockDir) {
-	exports := map[string]bool{}
-	for n := range blocks {
-		dir := filepath.Join(blocks[n].dir, "..")
-		if _, known := exports[dir]; !known {
-			exports[dir] = isExportOfDeltas(dir)
-		}
-		blocks[n].deltas = exports[dir]
+// deltaExports says of each directory whether it is the export of a tenant with deltas. Its state is read
+// once, since that lists all its blocks.
+type deltaExports map[string]bool
+
+func (e deltaExports) has(b *tsdbblock.Block) bool {
+	dir, local := b.Directory()
+	if !local {
+		return false
 	}
+	dir = filepath.Join(dir, "..")
+	if _, known := e[dir]; !known {
+		e[dir] = isExportOfDeltas(dir)
+	}
+	return e[dir]
 }
 
 // isExportOfDeltas reports whether a directory is the export of a tenant with deltas. Most blocks lie in no

@@ -53,6 +53,13 @@ func (e *Endpoint) Validate() error {
 	return nil
 }
 
+// of returns the endpoint for another tenant, unless the name is empty.
+func (e *Endpoint) of(tenant string) *Endpoint {
+	other := *e
+	other.Tenant = cmp.Or(tenant, e.Tenant)
+	return &other
+}
+
 // name returns the URL for messages and the state file, without a password.
 func (e *Endpoint) name() string {
 	u := *e.URL

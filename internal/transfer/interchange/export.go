@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 const (
@@ -247,11 +248,11 @@ func (x *exporter) settle() error {
 		if !isULID(e.Name()) {
 			continue
 		}
-		b, err := readBlock(path)
+		meta, err := tsdbblock.ReadMeta(path)
 		if err != nil {
 			return err
 		}
-		there[e.Name()] = window{b.meta.MinTime, b.meta.MaxTime}
+		there[e.Name()] = window{meta.MinTime, meta.MaxTime}
 	}
 	for start, id := range x.state.Windows {
 		if _, ok := there[id]; !ok && id != "" {
@@ -357,18 +358,19 @@ func (x *exporter) writeBlock(ctx context.Context, s *spool, w window) (string, 
 		return "", nil
 	}
 	id := ids[0].String()
-	b, err := readBlock(filepath.Join(x.cfg.Dir, id))
+	dir := filepath.Join(x.cfg.Dir, id)
+	meta, err := tsdbblock.ReadMeta(dir)
 	if err != nil {
 		return "", err
 	}
-	bytes, err := directoryBytes(b.dir)
+	bytes, err := directoryBytes(dir)
 	if err != nil {
 		return "", err
 	}
 	x.report.Blocks++
-	x.report.Series += b.meta.Stats.NumSeries
-	x.report.Samples += b.meta.Stats.NumSamples
-	x.report.Histograms += b.meta.Stats.NumHistogramSamples
+	x.report.Series += meta.Stats.NumSeries
+	x.report.Samples += meta.Stats.NumSamples
+	x.report.Histograms += meta.Stats.NumHistogramSamples
 	x.report.Bytes += bytes
 	return id, nil
 }

@@ -2,6 +2,7 @@ package interchange
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -15,9 +16,11 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 func exportAll(t *testing.T, cfg ExportConfig) ExportReport {
@@ -32,12 +35,13 @@ func exportAll(t *testing.T, cfg ExportConfig) ExportReport {
 // blocksIn lists the blocks in a directory in order of time.
 func blocksIn(t *testing.T, dir string) (dirs []string, metas []tsdb.BlockMeta) {
 	t.Helper()
-	blocks, _, err := findBlocks([]string{dir}, slog.New(slog.DiscardHandler))
+	blocks, err := tsdbblock.ListDirectory(t.Context(), dir, "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
+	slices.SortFunc(blocks, func(a, b *tsdbblock.Block) int { return cmp.Compare(a.Meta.MinTime, b.Meta.MinTime) })
 	for _, b := range blocks {
-		dirs, metas = append(dirs, b.dir), append(metas, b.meta)
+		dirs, metas = append(dirs, b.Name), append(metas, b.Meta)
 	}
 	return dirs, metas
 }
@@ -74,7 +78,7 @@ func TestExportWritesEverySampleExactly(t *testing.T) {
 // A complete block is exported unchanged, including its hints.
 func TestExportChangesNothingWhereNothingIsCut(t *testing.T) {
 	dir := t.TempDir()
-	start := sliceStart(noon)
+	start := blockmerge.DayOf(noon)
 	source := []string{writeBlock(t, dir, start, start+day, everyKind())}
 	r := serveBlocks(t, source)
 	out := t.TempDir()
@@ -85,7 +89,7 @@ func TestExportChangesNothingWhereNothingIsCut(t *testing.T) {
 
 // Every Prometheus since 2.40 can read the blocks, whatever the server sends.
 func TestExportLeavesOutStartTimestampsUnlessAsked(t *testing.T) {
-	start := sliceStart(noon)
+	start := blockmerge.DayOf(noon)
 	source := []string{writeBlock(t, t.TempDir(), start, start+day, everyKind())}
 	r := serveBlocks(t, source)
 	var asked string
@@ -124,16 +128,17 @@ func TestExportLeavesOutStartTimestampsUnlessAsked(t *testing.T) {
 // encodingsIn lists the encodings of a block's chunks.
 func encodingsIn(t *testing.T, dir string) (all []chunkenc.Encoding) {
 	t.Helper()
-	r, err := openBlock(dir, false)
+	r, err := tsdbblock.Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	err = r.each(t.Context(), nil, 0, math.MinInt64, math.MaxInt64, func(series storage.ChunkSeries, _ uint64) error {
-		for it := series.Iterator(nil); it.Next(); {
-			all = append(all, it.At().Chunk.Encoding())
+	err = r.Scan(t.Context(), func(e *tsdbblock.Entry) error {
+		chunks, err := r.Chunks(e, math.MinInt64, math.MaxInt64)
+		for _, c := range chunks {
+			all = append(all, c.Encoding)
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		t.Fatal(err)

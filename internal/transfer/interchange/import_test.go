@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 // threeBlocks writes everyKind as a data directory: one block of a day and a half, and
@@ -413,7 +415,7 @@ func TestImportSaysWhatItLeavesOut(t *testing.T) {
 		}
 	}
 	// The metadata of the third block says that it was compacted from the second.
-	path := filepath.Join(blocks[2], metaFile)
+	path := filepath.Join(blocks[2], tsdbblock.MetaFile)
 	meta, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -424,7 +426,10 @@ func TestImportSaysWhatItLeavesOut(t *testing.T) {
 	}
 	var log bytes.Buffer
 	r := &receiver{}
-	report := importAll(t, ImportConfig{Endpoint: r.endpoint(), Paths: []string{dir}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	report := importAll(t, ImportConfig{
+		Endpoint: r.endpoint(), Paths: []string{dir}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		Planned: func(plan *BlockPlan) { fmt.Fprintln(&log, plan.LeftOut) },
+	})
 	for _, want := range []string{"the head is not imported", "01ARZ3NDEKTSV4RRFFQ69G5FAV", filepath.Base(blocks[1])} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("nothing is said of %s:\n%s", want, &log)
@@ -487,8 +492,8 @@ func TestProgressEndsAtAll(t *testing.T) {
 func FuzzImportState(f *testing.F) {
 	s := &importState{Version: importStateVersion}
 	r := s.record(&Endpoint{URL: (&receiver{}).endpoint().URL, Tenant: "pear"}, &Selection{From: 1, Match: []string{"up"}}, true)
-	r.Blocks["01ARZ3NDEKTSV4RRFFQ69G5FAV"] = blockState{Slice: 3 * sliceSpan, Series: 17, Samples: 400}
-	r.Blocks["01ARZ3NDEKTSV4RRFFQ69G5FAW"] = blockState{Done: true, Samples: 9}
+	r.Parts["01ARZ3NDEKTSV4RRFFQ69G5FAV"] = partState{Position: 17, Samples: 400}
+	r.Parts["01ARZ3NDEKTSV4RRFFQ69G5FAW"] = partState{Done: true, Samples: 9, Probes: []probe{{Series: named("up"), Samples: 9}}}
 	data, err := s.encode()
 	if err != nil {
 		f.Fatal(err)
@@ -501,7 +506,7 @@ func FuzzImportState(f *testing.F) {
 		if err != nil {
 			return
 		}
-		s.record(&Endpoint{URL: (&receiver{}).endpoint().URL}, &Selection{}, false).Blocks["01ARZ3NDEKTSV4RRFFQ69G5FAV"] = blockState{}
+		s.record(&Endpoint{URL: (&receiver{}).endpoint().URL}, &Selection{}, false).Parts["01ARZ3NDEKTSV4RRFFQ69G5FAV"] = partState{}
 		data, err = s.encode()
 		if err != nil {
 			t.Fatal(err)

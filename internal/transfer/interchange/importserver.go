@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunks"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
 // serverSpan is the time (ms) that is read from a server at once, that of Prometheus'
@@ -28,9 +31,20 @@ type server struct {
 // withName selects all series, unless they have no name.
 var withName = []*labels.Matcher{labels.MustNewMatcher(labels.MatchNotEqual, labels.MetricName, "")}
 
-// serverBlocks divides the selected samples of a server into blocks of serverSpan, from its
+// IsServer reports whether a source of an import is the URL of a server, not a path.
+func IsServer(text string) bool {
+	scheme, _, found := strings.Cut(strings.ToLower(text), "://")
+	return found && (scheme == "http" || scheme == "https")
+}
+
+// serverParts divides the selected samples of a server into parts of serverSpan, from its
 // oldest sample until now.
-func (i *importer) serverBlocks(ctx context.Context, from *Endpoint) ([]blockDir, error) {
+func (i *importer) serverParts(ctx context.Context, from *Endpoint) ([]*part, error) {
+	if len(i.cfg.External.Replica) > 0 {
+		i.cfg.Logger.Warn("--replica-label does not apply to a server, so each replica keeps its series; import its bucket instead, or choose one with --match", "server", from.name())
+	}
+	added := labels.FromMap(i.cfg.External.Added)
+	selectors := orAll(beforeExtension(i.selectors, added))
 	s := &server{
 		endpoint: from, client: from.client(1),
 		retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger},
@@ -40,7 +54,7 @@ func (i *importer) serverBlocks(ctx context.Context, from *Endpoint) ([]blockDir
 	start := first - first%serverSpan
 	if i.cfg.Selection.From == 0 {
 		var err error
-		if start, err = s.oldest(ctx, orAll(beforeExtension(i.selectors, labels.FromMap(i.cfg.External.Added))), end); err != nil {
+		if start, err = s.oldest(ctx, selectors, end); err != nil {
 			return nil, fmt.Errorf("look for the oldest sample of %s, since --from does not say where to begin: %w%s", from.name(), err, hint(err))
 		}
 	}
@@ -48,14 +62,19 @@ func (i *importer) serverBlocks(ctx context.Context, from *Endpoint) ([]blockDir
 	if from.Tenant != i.cfg.Endpoint.Tenant { // otherwise the state is of this tenant anyway
 		content += "\n" + from.Tenant
 	}
-	var blocks []blockDir
+	var parts []*part
 	for ; start < end; start += serverSpan {
-		blocks = append(blocks, madeBlock(from.name(), content, start, min(start+serverSpan, end), func(context.Context) (source, error) { return s, nil }))
+		p := &part{name: from.name(), span: blockmerge.Span{Min: start, Max: min(start+serverSpan, end) - 1}}
+		p.id = partID(content, p.span)
+		p.open = func(context.Context) (source, error) {
+			return &serverSource{server: s, selectors: selectors, added: added, span: p.span}, nil
+		}
+		parts = append(parts, p)
 	}
-	if len(blocks) == 0 {
+	if len(parts) == 0 {
 		return nil, fmt.Errorf("%s has no samples from %s to %s that match", from.name(), formatTime(first), formatTime(end-1))
 	}
-	return blocks, nil
+	return parts, nil
 }
 
 func orAll(selectors [][]*labels.Matcher) [][]*labels.Matcher {
@@ -65,20 +84,44 @@ func orAll(selectors [][]*labels.Matcher) [][]*labels.Matcher {
 	return selectors
 }
 
-// oldest returns the start of the first span with samples before end, or end if there are
-// none. It asks about twenty times, because a server does not tell its oldest sample.
+// oldest returns the start of the first span with samples before end, or end if there are none. A server does
+// not tell its oldest sample, so it asks for all time. If that is refused, it asks in ever shorter pieces.
 func (s *server) oldest(ctx context.Context, selectors [][]*labels.Matcher, end int64) (int64, error) {
-	spans := int((end + serverSpan - 1) / serverSpan)
+	spans := (end + serverSpan - 1) / serverSpan
+	for start := int64(0); start < end; {
+		some, err := s.hasSeries(ctx, selectors, start, min(start+spans*serverSpan, end)-1)
+		switch {
+		case mayBeTooLong(err) && spans > 1:
+			spans /= 2
+		case err != nil:
+			return 0, err
+		case some:
+			return s.oldestWithin(ctx, selectors, start, min(start+spans*serverSpan, end))
+		default:
+			start += spans * serverSpan
+		}
+	}
+	return end, nil
+}
+
+// mayBeTooLong reports whether a read has a status with which Mimir or Cortex enforce a limit. Only their texts say which.
+func mayBeTooLong(err error) bool {
+	status, answered := errors.AsType[*StatusError](err)
+	return answered && slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}, status.Code)
+}
+
+// oldestWithin is oldest for a range with samples that the server accepts. It asks about twenty times.
+func (s *server) oldestWithin(ctx context.Context, selectors [][]*labels.Matcher, start, end int64) (int64, error) {
 	var failed error
-	n := sort.Search(spans, func(n int) bool {
+	n := sort.Search(int((end-start+serverSpan-1)/serverSpan), func(n int) bool {
 		if failed != nil {
 			return true
 		}
-		some, err := s.hasSeries(ctx, selectors, 0, min(int64(n+1)*serverSpan, end)-1)
+		some, err := s.hasSeries(ctx, selectors, start, min(start+int64(n+1)*serverSpan, end)-1)
 		failed = err
 		return some || err != nil
 	})
-	return min(int64(n)*serverSpan, end), failed
+	return min(start+int64(n)*serverSpan, end), failed
 }
 
 func (s *server) hasSeries(ctx context.Context, selectors [][]*labels.Matcher, mint, maxt int64) (some bool, err error) {
@@ -103,20 +146,31 @@ func (s *server) has(ctx context.Context, of selection) (some bool, err error) {
 	return some, err
 }
 
-// each reads the series of one selector after the other.
-func (s *server) each(ctx context.Context, selectors [][]*labels.Matcher, _ uint64, mint, maxt int64, do func(storage.ChunkSeries, uint64) error) error {
-	selectors = orAll(selectors)
-	for n, matchers := range selectors {
+// serverSource is a span of a server.
+type serverSource struct {
+	*server
+	selectors [][]*labels.Matcher
+	added     labels.Labels
+	span      blockmerge.Span
+}
+
+// each reads the series of one selector after the other. They may change between two reads, so they have no positions.
+func (s *serverSource) each(ctx context.Context, _ uint64, do func(*blockmerge.Series) error) error {
+	builder := labels.NewBuilder(labels.EmptyLabels())
+	var series blockmerge.Series
+	for n, matchers := range s.selectors {
 		var failed error
-		of := selection{mint: mint, maxt: maxt, matchers: matchers, chunks: anyChunks, sampled: true}
+		of := selection{mint: s.span.Min, maxt: s.span.Max, matchers: matchers, chunks: anyChunks, sampled: true}
 		of.onDeltas = func() error { s.deltas = true; return nil }
 		err := streamSeries(ctx, s.endpoint, s.client, of, func(lset labels.Labels, all []chunks.Meta) error {
-			if matchesAny(lset, selectors[:n]) {
+			if matchesAny(lset, s.selectors[:n]) {
 				return nil // an earlier selector had it
 			}
-			failed = do(&storage.ChunkSeriesEntry{Lset: lset, ChunkIteratorFn: func(chunks.Iterator) chunks.Iterator {
-				return storage.NewListChunkSeriesIterator(all...)
-			}}, 0)
+			series.Labels, series.Runs = blockmerge.Extend(lset, s.added, builder), series.Runs[:0]
+			for _, c := range all {
+				series.Runs = append(series.Runs, c.Chunk)
+			}
+			failed = do(&series)
 			return failed
 		})
 		switch {
@@ -136,14 +190,28 @@ func (e final) Unwrap() error { return e.error }
 
 func (final) Is(target error) bool { return target == errPermanent }
 
-// count returns 0: only reading everything would tell.
-func (s *server) count(context.Context, [][]*labels.Matcher) (uint64, error) { return 0, nil }
+func (s *serverSource) eachBlock(ctx context.Context, do func(ownSeries, blockmerge.Span) error) error {
+	var own ownSeries
+	err := s.attempt(ctx, func(ctx context.Context) error {
+		own = ownSeries{}
+		return s.each(ctx, 0, func(series *blockmerge.Series) error {
+			own.add(series.Labels)
+			return nil
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return do(own, s.span)
+}
 
-func (s *server) attempt(ctx context.Context, read func(context.Context) error) error {
+func (s *serverSource) attempt(ctx context.Context, read func(context.Context) error) error {
 	return s.retrier.do(ctx, read)
 }
 
-func (s *server) hasDeltas() bool { return s.deltas }
+func (s *serverSource) hasDeltas() bool { return s.deltas }
 
-// Close does nothing, because all blocks of a server share it.
-func (s *server) Close() error { return nil }
+func (*serverSource) isWhole() bool { return true }
+
+// Close does nothing, because all parts of a server share its connection.
+func (*serverSource) Close() error { return nil }

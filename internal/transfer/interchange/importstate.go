@@ -33,26 +33,26 @@ type importRecord struct {
 	// Replace reports that the series of the blocks are deleted before they are
 	// written.
 	Replace bool `json:"replace,omitempty"`
-	// Blocks are the started blocks by ULID.
-	Blocks map[string]blockState `json:"blocks"`
+	// Parts are the started parts by ID.
+	Parts map[string]partState `json:"blocks"`
 }
 
-// blockState is the progress of one block. All slices before Slice are finished, and in
-// Slice all series up to the reference Series.
-type blockState struct {
+// partState is the progress of one part.
+type partState struct {
 	Done bool `json:"done,omitempty"`
 	// Cleared reports that the series were deleted in a replacing import. Samples
-	// written since then belong to the block.
+	// written since then belong to the part.
 	Cleared bool `json:"cleared,omitempty"`
-	// Labels are the external labels added to the block's series.
+	// Labels are the labels added to the series of a server, or of Quorate's own files.
 	Labels string `json:"labels,omitempty"`
-	// Slice is the start (ms) of the current slice.
-	Slice int64 `json:"slice,omitempty"`
-	// Series is the reference of the last series whose samples in the slice were all
-	// acknowledged; 0 before the first.
-	Series uint64 `json:"series,omitempty"`
-	// Samples is the number of the block's samples that were acknowledged or refused.
+	// Position is that of the last series whose samples were all acknowledged; 0 before the first.
+	Position uint64 `json:"position,omitempty"`
+	// Samples is the number of the part's samples that were acknowledged or refused.
 	Samples uint64 `json:"samples"`
+	// Probes are what the check still has to read back.
+	Probes []probe `json:"probes,omitempty"`
+	// Rewritten means that the tenant's settings may have changed or dropped series.
+	Rewritten bool `json:"rewritten,omitempty"`
 }
 
 // readImportState reads a state file. A missing file is an empty state.
@@ -83,12 +83,9 @@ func decodeImportState(data []byte) (*importState, error) {
 		if r == nil {
 			return nil, fmt.Errorf("import %d is null", i)
 		}
-		for id, b := range r.Blocks {
+		for id := range r.Parts {
 			if _, err := ulid.ParseStrict(id); err != nil {
-				return nil, fmt.Errorf("import %d: block %q: %w", i, id, err)
-			}
-			if b.Slice%sliceSpan != 0 {
-				return nil, fmt.Errorf("import %d: block %s: no slice starts at %d", i, id, b.Slice)
+				return nil, fmt.Errorf("import %d: part %q: %w", i, id, err)
 			}
 		}
 	}
@@ -99,13 +96,13 @@ func decodeImportState(data []byte) (*importState, error) {
 func (s *importState) record(e *Endpoint, sel *Selection, replace bool) *importRecord {
 	r := &importRecord{URL: e.name(), Tenant: e.Tenant, From: sel.From, To: sel.To, Match: sel.Match, Replace: replace}
 	for _, known := range s.Imports {
-		if known.isTo(r) && known.From == r.From && known.To == r.To && known.Replace == r.Replace && slices.Equal(known.Match, r.Match) {
+		if known.URL == r.URL && known.Tenant == r.Tenant && known.From == r.From && known.To == r.To && known.Replace == r.Replace && slices.Equal(known.Match, r.Match) {
 			r = known
 			break
 		}
 	}
-	if r.Blocks == nil {
-		r.Blocks = make(map[string]blockState)
+	if r.Parts == nil {
+		r.Parts = make(map[string]partState)
 	}
 	if !slices.Contains(s.Imports, r) {
 		s.Imports = append(s.Imports, r)
@@ -113,21 +110,23 @@ func (s *importState) record(e *Endpoint, sel *Selection, replace bool) *importR
 	return r
 }
 
-// isTo reports whether two imports write samples of the same tenant.
+// isTo reports whether two imports may write samples of the same tenant. One without a tenant may write those of any.
 func (r *importRecord) isTo(other *importRecord) bool {
-	return r.URL == other.URL && r.Tenant == other.Tenant
+	return r.URL == other.URL && (r.Tenant == other.Tenant || r.Tenant == "" || other.Tenant == "")
 }
 
-// forgetOthers removes the progress of all other blocks with the same destination,
+// forgetOthers removes the progress of all other parts with the same destination,
 // because a deletion may remove their samples.
-func (s *importState) forgetOthers(r *importRecord, blocks []BlockReport) {
+func (s *importState) forgetOthers(r *importRecord, parts []*part) {
 	s.Imports = slices.DeleteFunc(s.Imports, func(other *importRecord) bool { return other != r && other.isTo(r) })
-	maps.DeleteFunc(r.Blocks, func(id string, _ blockState) bool {
-		return !slices.ContainsFunc(blocks, func(b BlockReport) bool { return b.ID == id })
-	})
+	own := make(map[string]bool, len(parts))
+	for _, p := range parts {
+		own[p.id] = true
+	}
+	maps.DeleteFunc(r.Parts, func(id string, _ partState) bool { return !own[id] })
 }
 
-// externalText returns the form in which a block's external labels are recorded.
+// externalText returns the form in which added labels are recorded.
 func externalText(external labels.Labels) string {
 	if external.IsEmpty() {
 		return ""

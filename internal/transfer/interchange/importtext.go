@@ -12,8 +12,8 @@ import (
 	"maps"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/textparse"
@@ -22,6 +22,9 @@ import (
 	"github.com/prometheus/prometheus/tsdb/fileutil"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 // appendedAtOnce is the number of samples that an appender holds in memory.
@@ -32,16 +35,16 @@ func isFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// textBlocks divides an OpenMetrics file into a block for each UTC day. Its samples may be in
+// textParts divides an OpenMetrics file into a part for each UTC day. Its samples may be in
 // any order of time, while the server wants one day after the other.
-func textBlocks(ctx context.Context, path string) ([]blockDir, error) {
+func (i *importer) textParts(ctx context.Context, path string) ([]*part, error) {
 	samples := map[int64]uint64{} // by the start of their day
 	hash := sha256.New()
 	order := timeOrder{}
 	err := readText(path, func(text []byte) error {
 		hash.Write(text)
 		return eachSample(ctx, text, func(p textparse.Parser, at int64, v float64) error {
-			samples[sliceStart(at)]++
+			samples[blockmerge.DayOf(at)]++
 			return order.check(p, at, v)
 		})
 	})
@@ -51,19 +54,21 @@ func textBlocks(ctx context.Context, path string) ([]blockDir, error) {
 	if len(samples) == 0 {
 		return nil, fmt.Errorf("OpenMetrics file %s has no samples", path)
 	}
-	var blocks []blockDir
+	content := string(hash.Sum(nil)) + strings.Join(i.cfg.External.Replica, "\n")
+	var parts []*part
 	for _, day := range slices.Sorted(maps.Keys(samples)) {
-		b := madeBlock(path, string(hash.Sum(nil)), day, day+sliceSpan, func(ctx context.Context) (source, error) {
-			s, err := openText(ctx, path, day)
+		p := &part{name: path, span: blockmerge.Span{Min: day, Max: day + blockmerge.Day - 1}, samples: samples[day]}
+		p.id = partID(content, p.span)
+		p.open = func(ctx context.Context) (source, error) {
+			s, err := i.openText(ctx, path, day)
 			if err != nil {
 				return nil, fmt.Errorf("OpenMetrics file %s: %w", path, err)
 			}
 			return s, nil
-		})
-		b.meta.Stats.NumSamples = samples[day]
-		blocks = append(blocks, b)
+		}
+		parts = append(parts, p)
 	}
-	return blocks, nil
+	return parts, nil
 }
 
 // timeOrder has the newest sample of each series, by the hash of its labels.
@@ -90,12 +95,12 @@ func (o timeOrder) check(p textparse.Parser, at int64, v float64) error {
 
 // textSource is a day of an OpenMetrics file, as a temporary block.
 type textSource struct {
-	*blockReader
+	*blockSource
 	dir string
 }
 
 // openText writes the samples of a day to a temporary block.
-func openText(ctx context.Context, path string, day int64) (_ *textSource, err error) {
+func (i *importer) openText(ctx context.Context, path string, day int64) (_ *textSource, err error) {
 	dir, err := os.MkdirTemp("", "quorate-import-")
 	if err != nil {
 		return nil, err
@@ -106,7 +111,7 @@ func openText(ctx context.Context, path string, day int64) (_ *textSource, err e
 		}
 	}()
 	// The writer accepts samples that are up to half its span older than the newest one.
-	w, err := tsdb.NewBlockWriter(slog.New(slog.DiscardHandler), dir, 2*sliceSpan)
+	w, err := tsdb.NewBlockWriter(slog.New(slog.DiscardHandler), dir, 2*blockmerge.Day)
 	if err != nil {
 		return nil, err
 	}
@@ -114,15 +119,23 @@ func openText(ctx context.Context, path string, day int64) (_ *textSource, err e
 	if err := readText(path, func(text []byte) error { return appendDay(ctx, w, text, day) }); err != nil {
 		return nil, err
 	}
-	id, err := w.Flush(ctx)
+	if _, err := w.Flush(ctx); err != nil {
+		return nil, err
+	}
+	blocks, err := tsdbblock.ListDirectory(ctx, dir, "", i.cfg.Logger)
 	if err != nil {
 		return nil, err
 	}
-	r, err := openBlock(filepath.Join(dir, id.String()), false)
+	options := &blockmerge.Options{Span: i.cfg.Selection.span(), Selectors: i.selectors, External: i.cfg.External}
+	plan, err := blockmerge.NewPlan(ctx, blocks, options)
 	if err != nil {
 		return nil, err
 	}
-	return &textSource{r, dir}, nil
+	s := &textSource{&blockSource{}, dir}
+	if len(plan.Parts) > 0 { // one block of one day
+		s.reader = plan.Parts[0].Reader(tsdbblock.OpenInPlace)
+	}
+	return s, nil
 }
 
 // appendDay appends the samples of a day.
@@ -131,7 +144,7 @@ func appendDay(ctx context.Context, w *tsdb.BlockWriter, text []byte, day int64)
 	pending := 0
 	var lset labels.Labels
 	err := eachSample(ctx, text, func(p textparse.Parser, at int64, v float64) error {
-		if sliceStart(at) != day {
+		if blockmerge.DayOf(at) != day {
 			return nil
 		}
 		if app == nil {
@@ -158,7 +171,7 @@ func appendDay(ctx context.Context, w *tsdb.BlockWriter, text []byte, day int64)
 }
 
 // Close removes the block.
-func (s *textSource) Close() error { return errors.Join(s.blockReader.Close(), os.RemoveAll(s.dir)) }
+func (s *textSource) Close() error { return errors.Join(s.blockSource.Close(), os.RemoveAll(s.dir)) }
 
 // eachSample parses a text and passes its samples.
 func eachSample(ctx context.Context, text []byte, do func(p textparse.Parser, at int64, v float64) error) error {

@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
 
 // saveEvery is the minimum time between writes of the state file. After a kill, the
-// samples acknowledged in that time are sent again.
-const saveEvery = time.Second
+// samples acknowledged in that time are sent again. A large file waits savesApart times as long as its last write took.
+const (
+	saveEvery  = time.Second
+	savesApart = 20
+)
 
 // request is a batch to send.
 type request struct {
@@ -24,7 +28,7 @@ type request struct {
 	starts, deltas bool
 	// position is the position after the last series that is complete with this
 	// request.
-	position position
+	position uint64
 	// continues makes the request wait until all earlier ones are acknowledged.
 	continues bool
 
@@ -40,17 +44,17 @@ type outbox struct {
 	cancel   context.CancelFunc
 	slots    chan struct{}
 	work     sync.WaitGroup
-	saved    time.Time
+	nextSave time.Time
 
 	mu    sync.Mutex
 	idle  *sync.Cond // signalled when a request is settled
 	queue []*request // posted requests that the position does not yet include, in order
 	err   error      // the first failure
-	// block is the number of the current block, state its progress, base the number of
-	// samples in the blocks before it.
-	block int
-	state blockState
-	base  uint64
+	// part is the current part, and state its progress.
+	part  *part
+	state partState
+	// before is the progress without that part.
+	before ImportProgress
 	// count is the number of requests in flight.
 	count int
 }
@@ -59,54 +63,73 @@ type outbox struct {
 // requests.
 func newOutbox(cancel context.CancelFunc, i *importer) *outbox {
 	o := &outbox{
-		importer: i, cancel: cancel, slots: make(chan struct{}, i.cfg.Concurrency), saved: time.Now(),
+		importer: i, cancel: cancel, slots: make(chan struct{}, i.cfg.Concurrency), nextSave: time.Now().Add(saveEvery),
 		sender: &sender{
 			endpoint: &i.cfg.Endpoint, client: i.cfg.Endpoint.client(i.cfg.Concurrency),
 			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger}, stored: i.stored != nil, warned: new(sync.Once),
 		},
 	}
 	o.idle = sync.NewCond(&o.mu)
+	o.before.InBlocks = len(i.cfg.Servers) > 0 || !slices.ContainsFunc(i.parts, func(p *part) bool { return p.samples > 0 })
+	for _, p := range i.parts {
+		o.before.Total += o.weight(p)
+		if p.done {
+			o.before.Done += o.weight(p)
+		}
+	}
 	return o
 }
 
-// startBlock sets the block of the following requests.
-func (o *outbox) startBlock(n int, at blockState) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.block, o.state, o.base = n, at, 0
-	for _, b := range o.importer.report.Blocks[:n] {
-		o.base += b.Samples
+// weight returns how much a part counts in the progress.
+func (o *outbox) weight(p *part) uint64 {
+	if o.before.InBlocks {
+		return 1
 	}
-	o.progressLocked()
+	return p.samples
 }
 
-// noteCleared records that the series of blocks were deleted.
-func (o *outbox) noteCleared(group []int) error {
+// startPart sets the part of the following requests, and returns the position from which it is still to be sent.
+func (o *outbox) startPart(p *part) uint64 {
 	o.mu.Lock()
-	for _, n := range group {
-		id := o.importer.report.Blocks[n].ID
-		b := o.importer.record.Blocks[id]
-		b.Cleared = true
-		o.importer.record.Blocks[id] = b
+	defer o.mu.Unlock()
+	o.part, o.state = p, o.importer.record.Parts[p.id]
+	o.state.Labels = externalText(p.added)
+	o.progressLocked()
+	return o.state.Position
+}
+
+// noteCleared records that the series of parts were deleted.
+func (o *outbox) noteCleared(group []*part) error {
+	o.mu.Lock()
+	for _, p := range group {
+		state := o.importer.record.Parts[p.id]
+		state.Cleared, state.Labels = true, externalText(p.added)
+		o.importer.record.Parts[p.id] = state
 	}
 	o.mu.Unlock()
 	return o.save()
 }
 
-// endBlock waits until all requests are acknowledged and records the block as finished, if
-// all of it could be read.
-func (o *outbox) endBlock(whole bool) error {
+// endPart waits until all requests are acknowledged, and records the part as finished if all of it
+// could be read. It keeps the probes unless the server has refused samples, which are reported anyway.
+func (o *outbox) endPart(whole bool, probes []probe) error {
 	o.mu.Lock()
 	o.drainLocked()
 	err := o.err
 	if err == nil {
-		o.state.Done = whole
-		o.state.Slice, o.state.Series = 0, 0
-		o.noteLocked()
+		o.part.done = whole
+		o.state.Done, o.state.Position, o.state.Probes = whole, 0, probes
+		o.state.Rewritten = o.part.rewritten
+		if o.part.refused {
+			o.state.Probes = nil
+		}
+		o.importer.record.Parts[o.part.id] = o.state
+		o.before.Done += o.weight(o.part)
+		o.state.Samples = 0
 		o.progressLocked()
 	}
 	o.mu.Unlock()
-	return errors.Join(err, o.save())
+	return errors.Join(err, o.saveIfDue())
 }
 
 // post starts sending a request as soon as that is allowed, and then returns. Its error
@@ -139,10 +162,7 @@ func (o *outbox) post(ctx context.Context, r request) error {
 		<-o.slots
 		o.settle(&r, out, err)
 	})
-	if time.Since(o.saved) < saveEvery {
-		return nil
-	}
-	return o.save()
+	return o.saveIfDue()
 }
 
 // drainLocked waits until nothing is in flight.
@@ -170,14 +190,15 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 		return
 	}
 	o.countLocked(r, out.written)
+	o.part.rewritten = o.part.rewritten || out.rewrites
 	r.settled, r.body = true, nil
 	for len(o.queue) > 0 && o.queue[0].settled {
 		done := o.queue[0]
 		o.queue = o.queue[1:]
-		o.state.Slice, o.state.Series = done.position.slice, done.position.series
+		o.state.Position = done.position
 		o.state.Samples += uint64(done.counts.samples())
 	}
-	o.noteLocked()
+	o.importer.record.Parts[o.part.id] = o.state
 	o.progressLocked()
 }
 
@@ -186,10 +207,11 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 func (o *outbox) refusedLocked(r *request, out outcome) error {
 	report := &o.importer.report
 	refused := r.counts.samples() - out.written.samples()
-	block := fmt.Sprintf("block %s: %d of %d samples were rejected", report.Blocks[o.block].ID, refused, r.counts.samples())
+	o.part.refused = true
+	block := fmt.Sprintf("%s: %d of %d samples were rejected", o.part.name, refused, r.counts.samples())
 	replace := ", or --replace to delete conflicting values on the server"
 	if o.importer.stored != nil {
-		block, replace = fmt.Sprintf("%s: %d of %d samples of tenant %s were rejected", report.Blocks[o.block].Dir, refused, r.counts.samples(), r.tenant), ""
+		block, replace = fmt.Sprintf("%s: %d of %d samples of tenant %s were rejected", o.part.name, refused, r.counts.samples(), r.tenant), ""
 	}
 	if !o.importer.cfg.ContinueOnError {
 		o.countLocked(r, out.written)
@@ -215,43 +237,32 @@ func (o *outbox) countLocked(r *request, written counts) {
 	report.Bytes += uint64(len(r.body))
 }
 
-func (o *outbox) noteLocked() {
-	report := o.importer.report.Blocks
-	o.importer.record.Blocks[report[o.block].ID] = o.state
-	report[o.block].Done = o.state.Done
+func (o *outbox) progressLocked() {
+	p := o.before
+	p.Written = o.importer.report.Samples
+	if !p.InBlocks {
+		p.Done += min(o.state.Samples, o.part.samples) // the estimate may be wrong
+	}
+	o.importer.cfg.Progress(p)
 }
 
-func (o *outbox) progressLocked() {
-	report := &o.importer.report
-	var samples, finished uint64
-	for _, b := range report.Blocks {
-		samples += b.Samples
-		if b.Done {
-			finished++
-		}
+func (o *outbox) saveIfDue() error {
+	if time.Now().Before(o.nextSave) {
+		return nil
 	}
-	if samples == 0 || len(o.importer.cfg.Servers) > 0 {
-		o.importer.cfg.Progress(ImportProgress{Done: finished, Total: uint64(len(report.Blocks)), InBlocks: true, Written: report.Samples})
-		return
-	}
-	// A block's estimate may be wrong, so limit the progress to it.
-	of := report.Blocks[o.block].Samples
-	done := min(o.state.Samples, of)
-	if o.state.Done {
-		done = of
-	}
-	o.importer.cfg.Progress(ImportProgress{Done: o.base + done, Total: samples, Written: report.Samples})
+	return o.save()
 }
 
 // save writes the state file.
 func (o *outbox) save() error {
+	began := time.Now()
 	o.mu.Lock()
 	data, err := o.importer.state.encode()
 	o.mu.Unlock()
 	if err == nil {
 		err = publishState(o.importer.cfg.StateFile, data)
 	}
-	o.saved = time.Now()
+	o.nextSave = time.Now().Add(max(saveEvery, savesApart*time.Since(began)))
 	return err
 }
 

@@ -2,109 +2,90 @@ package interchange
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 
-	"github.com/prometheus/prometheus/storage"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
-// A replacing import processes groups of blocks that overlap in time, such as the
-// in-order and the out-of-order samples of the same hours. The server's samples of all
-// blocks in a group are deleted before the first is written. Otherwise, the deletion
-// for one block would remove samples written for another.
+// A replacing import processes groups of parts that overlap in time, such as the same
+// day of two clusters. The server's samples of all parts in a group are deleted before the
+// first is written. Otherwise, the deletion for one part might remove samples written for another.
 //
 // The steps are recorded in an order that is safe if the import is interrupted anywhere
 // and repeated: first that the group is not written, then the deletion takes place,
 // then it is recorded as done, then the group is written.
 
-// groups returns the numbers of the blocks to import in order of time. Blocks that
-// overlap in time are in one group; blocks outside the selection are left out.
-func groups(blocks []BlockReport) (all [][]int) {
+// groups divides parts that are in order of time. Those that overlap are in one group.
+func groups(parts []*part) (all [][]*part) {
 	end := int64(math.MinInt64)
-	for n := range blocks {
-		b := &blocks[n]
-		if b.MinTime > b.MaxTime {
-			continue
-		}
-		if len(all) == 0 || b.MinTime > end {
+	for _, p := range parts {
+		if len(all) == 0 || p.span.Min > end {
 			all = append(all, nil)
 		}
 		last := len(all) - 1
-		all[last] = append(all[last], n)
-		end = max(end, b.MaxTime)
+		all[last] = append(all[last], p)
+		end = max(end, p.span.Max)
 	}
 	return all
 }
 
 // isCleared reports whether the deletion for a group is done.
-func (i *importer) isCleared(group []int) bool {
-	return !slices.ContainsFunc(group, func(n int) bool { return !i.record.Blocks[i.report.Blocks[n].ID].Cleared })
+func (i *importer) isCleared(group []*part) bool {
+	return !slices.ContainsFunc(group, func(p *part) bool { return !i.record.Parts[p.id].Cleared })
 }
 
 // startReplacing records that groups whose deletion is still to come are not written,
 // whatever an earlier run did.
 func (i *importer) startReplacing() {
 	deletes := false
-	for _, group := range groups(i.report.Blocks) {
+	for _, group := range groups(i.parts) {
 		if i.isCleared(group) {
 			continue
 		}
 		deletes = true
-		for _, n := range group {
-			b := &i.report.Blocks[n]
-			delete(i.record.Blocks, b.ID)
-			b.Earlier, b.Done = 0, false
+		for _, p := range group {
+			delete(i.record.Parts, p.id)
+			p.earlier, p.done = 0, false
 		}
 	}
 	if deletes {
-		i.state.forgetOthers(i.record, i.report.Blocks)
+		i.state.forgetOthers(i.record, i.parts)
 	}
 }
 
 // clear deletes the server's samples of the series in a group, within the time range of
 // each block, unless that is already done.
-func (i *importer) clear(ctx context.Context, d *deleter, group []int) error {
+func (i *importer) clear(ctx context.Context, d *deleter, group []*part) error {
 	if i.isCleared(group) {
 		return nil
 	}
-	for _, n := range group {
-		b := &i.report.Blocks[n]
-		own, err := i.seriesOf(ctx, n)
-		if err == nil {
-			err = d.delete(ctx, own, b.MinTime, b.MaxTime)
-		}
-		i.report.Replaced += d.take()
-		if err != nil {
-			return fmt.Errorf("delete the series of block %s from %s to %s: %w", b.ID, formatTime(b.MinTime), formatTime(b.MaxTime), err)
+	for _, p := range group {
+		if err := i.clearPart(ctx, d.of(p.tenant), p); err != nil {
+			return fmt.Errorf("delete the series of %s: %w", p.name, err)
 		}
 	}
 	return i.out.noteCleared(group)
 }
 
-// seriesOf returns the series of a block as the server stores them. It fails if the server would
-// reject them as deltas, so that nothing is deleted for them.
-func (i *importer) seriesOf(ctx context.Context, n int) (own ownSeries, err error) {
-	b, plan := &i.blocks[n], &i.report.Blocks[n]
-	reader, err := b.open(ctx)
+// clearPart fails if the server would reject the part's samples as deltas, so that nothing is deleted for them.
+func (i *importer) clearPart(ctx context.Context, d *deleter, p *part) (err error) {
+	from, err := p.open(ctx)
 	if err != nil {
-		return own, err
+		return err
 	}
-	defer func() {
-		if closeErr := reader.Close(); err == nil {
-			err = closeErr
+	defer func() { err = errors.Join(err, from.Close()) }()
+	return from.eachBlock(ctx, func(own ownSeries, span blockmerge.Span) error {
+		own.finish()
+		if from.hasDeltas() {
+			if err := i.out.sender.to(p.tenant).checkDeltas(ctx); err != nil {
+				return err
+			}
 		}
-	}()
-	err = reader.attempt(ctx, func(ctx context.Context) error {
-		own = ownSeries{}
-		return reader.each(ctx, beforeExtension(i.selectors, b.external), 0, plan.MinTime, plan.MaxTime, func(series storage.ChunkSeries, _ uint64) error {
-			own.add(extended(series.Labels(), b.external, i.builder))
-			return nil
-		})
+		err := d.delete(ctx, own, span.Min, span.Max)
+		i.report.Replaced += d.take()
+		return err
 	})
-	own.finish()
-	if err == nil && reader.hasDeltas() {
-		err = i.out.sender.checkDeltas(ctx)
-	}
-	return own, err
 }

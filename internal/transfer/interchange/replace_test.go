@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// store is a receiver that also supports reads and deletions.
-type store struct {
+// fullServer is a receiver that also supports reads and deletions.
+type fullServer struct {
 	*receiver
 	t       testing.TB
 	cluster string // names itself so
@@ -32,13 +32,13 @@ type store struct {
 	parsed map[string]labels.Labels
 }
 
-func newStore(t testing.TB) *store {
-	s := &store{receiver: &receiver{taken: map[string][]sample{}}, t: t, parsed: map[string]labels.Labels{}}
+func newFullServer(t testing.TB) *fullServer {
+	s := &fullServer{receiver: &receiver{taken: map[string][]sample{}}, t: t, parsed: map[string]labels.Labels{}}
 	s.receiver.answer = s.serve
 	return s
 }
 
-func (s *store) serve(n int, r *http.Request, w http.ResponseWriter) bool {
+func (s *fullServer) serve(n int, r *http.Request, w http.ResponseWriter) bool {
 	w.Header().Set(quorate.ClusterHeader, s.cluster)
 	switch {
 	case s.fail != nil && s.fail(n):
@@ -56,7 +56,7 @@ func (s *store) serve(n int, r *http.Request, w http.ResponseWriter) bool {
 }
 
 // selected lists the series that match and have samples in a closed range.
-func (s *store) selected(mint, maxt int64, matchers []*labels.Matcher) (all []labels.Labels) {
+func (s *fullServer) selected(mint, maxt int64, matchers []*labels.Matcher) (all []labels.Labels) {
 	for name, samples := range s.taken {
 		lset, known := s.parsed[name]
 		if !known {
@@ -75,7 +75,7 @@ func (s *store) selected(mint, maxt int64, matchers []*labels.Matcher) (all []la
 	return all
 }
 
-func (s *store) read(w http.ResponseWriter, r *http.Request) {
+func (s *fullServer) read(w http.ResponseWriter, r *http.Request) {
 	request, err := remote.DecodeReadRequest(r)
 	if err != nil || r.URL.RawQuery != "chunks=none&consistency=strong" {
 		s.t.Errorf("a read with %q: %v", r.URL.RawQuery, err)
@@ -101,7 +101,7 @@ func (s *store) read(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *store) delete(w http.ResponseWriter, r *http.Request) {
+func (s *fullServer) delete(w http.ResponseWriter, r *http.Request) {
 	selector := r.FormValue("match[]")
 	if selector == "" {
 		http.Error(w, "no match[]", http.StatusBadRequest)
@@ -121,11 +121,11 @@ func (s *store) delete(w http.ResponseWriter, r *http.Request) {
 }
 
 // put adds n samples with the same value, one minute apart.
-func (s *store) put(lset labels.Labels, start int64, n int, value float64) {
+func (s *fullServer) put(lset labels.Labels, start int64, n int, value float64) {
 	s.taken[lset.String()] = append(s.taken[lset.String()], floats(start, minute, n, func(int) float64 { return value })...)
 }
 
-func (s *store) replacing(paths ...string) ImportConfig {
+func (s *fullServer) replacing(paths ...string) ImportConfig {
 	return ImportConfig{Endpoint: s.endpoint(), Admin: s.endpoint(), Replace: true, Paths: paths}
 }
 
@@ -140,7 +140,7 @@ func TestReplaceDeletesTheSeriesOfABlockInItsTime(t *testing.T) {
 		{named("up", "job", "b"), floats(noon, minute, 30, func(int) float64 { return 2 })},
 	}
 	block := writeBlock(t, t.TempDir(), noon, noon+hour, right)
-	s := newStore(t)
+	s := newFullServer(t)
 	for _, job := range []string{"a", "b", "c"} {
 		s.put(named("up", "job", job), noon-hour, 180, 1)
 	}
@@ -174,8 +174,8 @@ func TestAnInterruptedReplacementLeavesNoGap(t *testing.T) {
 	writeBlock(t, dir, noon, noon+2*hour, []series{{a, floats(noon, 2*minute, 60, two)}, {b, floats(noon, minute, 120, two)}})
 	writeBlock(t, dir, noon+hour, noon+3*hour, []series{{a, floats(noon+hour+minute, 2*minute, 60, two)}})
 	writeBlock(t, dir, noon+3*hour, noon+4*hour, []series{{a, floats(noon+3*hour, minute, 60, two)}})
-	wrong := func() *store {
-		s := newStore(t)
+	wrong := func() *fullServer {
+		s := newFullServer(t)
 		s.put(a, noon, 240, 1)
 		s.put(b, noon, 120, 1)
 		s.put(named("up", "job", "c"), noon, 240, 1)
@@ -208,7 +208,7 @@ func TestAnInterruptedReplacementLeavesNoGap(t *testing.T) {
 // A deletion may remove samples written for other blocks, so these are written again if
 // they are requested again.
 func TestAReplacementForgetsOtherImports(t *testing.T) {
-	s := newStore(t)
+	s := newFullServer(t)
 	state := filepath.Join(t.TempDir(), "state")
 	one := func(int) float64 { return 1 }
 	first := writeBlock(t, t.TempDir(), noon, noon+hour, []series{{named("up"), floats(noon, 2*minute, 30, one)}})
@@ -227,7 +227,7 @@ func TestAReplacementForgetsOtherImports(t *testing.T) {
 func TestNoOtherSeriesIsDeleted(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		s := newStore(t)
+		s := newFullServer(t)
 		var own ownSeries
 		want := map[string]int{}
 		values := []string{"", "a.b", "a|b", `"\`, "ä"}
@@ -261,7 +261,7 @@ func TestNoOtherSeriesIsDeleted(t *testing.T) {
 
 // A series that complicated a selector may have been deleted when its labels are read.
 func TestASeriesIsDeletedAlsoWhereOthersVanish(t *testing.T) {
-	s := newStore(t)
+	s := newFullServer(t)
 	own, other := named("up", "job", "a"), named("up", "job", "a", "zone", "x")
 	s.put(own, noon, 3, 1)
 	s.put(other, noon, 3, 1)
@@ -289,7 +289,7 @@ func TestManySeriesAreDeletedByFewSelectors(t *testing.T) {
 		"beside a few more pods": {func(i int) labels.Labels { return named("m", "cluster", "eu", "pod", fmt.Sprint("other-", i%20)) }, 1},
 		"beside as many more":    {func(i int) labels.Labels { return named("m", "cluster", "eu", "pod", fmt.Sprint("other-", i)) }, 12},
 	} {
-		s := newStore(t)
+		s := newFullServer(t)
 		var own ownSeries
 		for i := range many {
 			lset := named("m", "cluster", "eu", "pod", fmt.Sprint("pod-", i))
@@ -318,7 +318,7 @@ func TestManySeriesAreDeletedByFewSelectors(t *testing.T) {
 // The series of one cluster do not determine deletions in another.
 func TestNothingIsDeletedFromAnotherCluster(t *testing.T) {
 	block := writeBlock(t, t.TempDir(), noon, noon+hour, []series{{named("up", "job", "a"), floats(noon, minute, 60, func(int) float64 { return 2 })}})
-	staging, production := newStore(t), newStore(t)
+	staging, production := newFullServer(t), newFullServer(t)
 	staging.cluster, production.cluster = "5a", "9d"
 	staging.put(named("up", "job", "a"), noon, 60, 1)
 	production.put(named("up", "job", "a", "zone", "x"), noon, 60, 1)
@@ -335,7 +335,7 @@ func TestNothingIsDeletedFromAnotherCluster(t *testing.T) {
 
 func TestALoginPageConfirmsNoDeletion(t *testing.T) {
 	block := writeBlock(t, t.TempDir(), noon, noon+hour, []series{{named("up", "job", "a"), floats(noon, minute, 60, func(int) float64 { return 2 })}})
-	s := newStore(t)
+	s := newFullServer(t)
 	s.put(named("up", "job", "a"), noon, 60, 1)
 	s.answer = func(n int, r *http.Request, w http.ResponseWriter) bool {
 		if r.URL.Path != deletePath || r.ContentLength == 0 { // the session ends after the check of the listener

@@ -2,11 +2,14 @@ package interchange
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
 // Selection selects the samples to transfer. The zero value selects all.
@@ -24,8 +27,12 @@ func (s *Selection) parse() ([][]*labels.Matcher, error) {
 	if s.From != 0 && s.To != 0 && s.From >= s.To {
 		return nil, fmt.Errorf("the range from %s to %s is empty", formatTime(s.From), formatTime(s.To))
 	}
-	all := make([][]*labels.Matcher, len(s.Match))
-	for i, text := range s.Match {
+	return parseSelectors(s.Match)
+}
+
+func parseSelectors(texts []string) ([][]*labels.Matcher, error) {
+	all := make([][]*labels.Matcher, len(texts))
+	for i, text := range texts {
 		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
 		if err != nil {
 			return nil, fmt.Errorf("selector %q: %w", text, err)
@@ -45,3 +52,19 @@ func (s *Selection) clip(mint, maxt int64) (int64, int64) {
 	}
 	return mint, maxt
 }
+
+// span returns the selected times.
+func (s *Selection) span() blockmerge.Span {
+	const far = 1 << 62 // so that adding a margin does not overflow
+	mint, maxt := s.clip(-far, far)
+	return blockmerge.Span{Min: mint, Max: maxt}
+}
+
+// matchesAny reports whether a series matches one of the selectors.
+func matchesAny(series labels.Labels, selectors [][]*labels.Matcher) bool {
+	return slices.ContainsFunc(selectors, func(matchers []*labels.Matcher) bool {
+		return labels.Selector(matchers).Matches(series)
+	})
+}
+
+func formatTime(ms int64) string { return quorate.FormatTime(ms) }

@@ -41,9 +41,7 @@ func (s *sender) to(tenant string) *sender {
 	if tenant == "" {
 		return s
 	}
-	endpoint := *s.endpoint
-	endpoint.Tenant = tenant
-	return &sender{endpoint: &endpoint, client: s.client, retrier: s.retrier, stored: s.stored, warned: s.warned}
+	return &sender{endpoint: s.endpoint.of(tenant), client: s.client, retrier: s.retrier, stored: s.stored, warned: s.warned}
 }
 
 // newWrite returns the request for a body of an import.
@@ -63,6 +61,8 @@ type outcome struct {
 	written counts
 	// refusal is the server's 400, or nil if it accepted everything.
 	refusal *StatusError
+	// rewrites means that the tenant's settings change or drop series.
+	rewrites bool
 }
 
 // send sends one request. A 400 is not an error but an
@@ -101,7 +101,7 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 	if r.starts && written.samples() > 0 && resp.Header.Get(writepath.DeltasHeader) == "" {
 		s.warnOfStarts(r.deltas)
 	}
-	o, sent := outcome{written: written}, r.counts
+	o, sent := outcome{written: written, rewrites: resp.Header.Get(writepath.RewritesHeader) != ""}, r.counts
 	switch {
 	case resp.StatusCode == http.StatusBadRequest:
 		o.refusal = statusError(resp)

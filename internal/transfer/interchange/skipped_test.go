@@ -6,13 +6,17 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 func TestAnImportFailsIfItSkipsSamples(t *testing.T) {
 	for reason, spoil := range map[string]func(block string) error{
-		skipIncomplete:  func(block string) error { return os.Remove(filepath.Join(block, metaFile)) },
-		skipMarked:      func(block string) error { return os.WriteFile(filepath.Join(block, deletionMark), nil, 0o600) },
-		skipDownsampled: func(block string) error { ofThanos(t, block, 300_000, nil); return nil },
+		"it has no meta.json": func(block string) error { return os.Remove(filepath.Join(block, tsdbblock.MetaFile)) },
+		"it is marked": func(block string) error {
+			return os.WriteFile(filepath.Join(block, tsdbblock.DeletionMark), nil, 0o600)
+		},
+		"it is downsampled": func(block string) error { ofThanos(t, block, 300_000, nil); return nil },
 	} {
 		dir := t.TempDir()
 		skipped, other := up(t, dir, 0), up(t, dir, 1)
@@ -26,7 +30,7 @@ func TestAnImportFailsIfItSkipsSamples(t *testing.T) {
 		later := cfg
 		later.Selection.From = noon + hour
 		_, err = Import(t.Context(), later)
-		require.Equal(t, reason == skipIncomplete, err != nil, "only meta.json has the time of a block: %v", err)
+		require.Equal(t, reason == "it has no meta.json", err != nil, "only meta.json has the time of a block: %v", err)
 
 		changeMeta(t, other, func(meta map[string]any) {
 			meta["compaction"] = map[string]any{"sources": []string{filepath.Base(skipped)}}
@@ -48,7 +52,7 @@ func TestOnlyAllPartitionsOfCortexReplaceTheirSource(t *testing.T) {
 	addPartition(0)
 	require.Len(t, importAll(t, cfg).Blocks, 2)
 
-	require.NoError(t, os.WriteFile(filepath.Join(whole, deletionMark), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(whole, tsdbblock.DeletionMark), nil, 0o600))
 	_, err := Import(t.Context(), cfg)
 	require.ErrorContains(t, err, whole)
 	addPartition(1)
@@ -76,7 +80,7 @@ func TestAnIncompleteImportReplacesNothing(t *testing.T) {
 	dir, server := t.TempDir(), new(receiver).endpoint()
 	up(t, dir, 0)
 	overlapping := up(t, dir, 0)
-	require.NoError(t, os.Remove(filepath.Join(overlapping, metaFile)))
+	require.NoError(t, os.Remove(filepath.Join(overlapping, tsdbblock.MetaFile)))
 	report, err := Import(t.Context(), ImportConfig{Endpoint: server, Admin: server, Replace: true, Paths: []string{dir}})
 	require.ErrorContains(t, err, "nothing is replaced")
 	require.ErrorContains(t, err, overlapping)

@@ -141,6 +141,33 @@ func TestAnImportReadsAServerThatDoesNotStream(t *testing.T) {
 	wantEqual(t, unhinted(to.contents(t)), unhinted(readBlocks(t, noon, noon+5*hour-1, blocks, name)))
 }
 
+func TestAServerThatLimitsTheLengthOfAReadIsAskedInPieces(t *testing.T) {
+	blocks := []string{up(t, t.TempDir(), -900*24), up(t, t.TempDir(), 0)}
+	for status, limit := range map[int]int64{http.StatusBadRequest: 500 * day, http.StatusUnprocessableEntity: 32 * day} {
+		from, to := serveBlocks(t, blocks), &receiver{}
+		from.answer = func(_ int, r *http.Request, w http.ResponseWriter) bool {
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			request, _ := remote.DecodeReadRequest(r)
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			tooLong := request.Queries[0].EndTimestampMs-request.Queries[0].StartTimestampMs > limit
+			if tooLong {
+				http.Error(w, "too long", status)
+			}
+			return tooLong
+		}
+		cfg := fromServer(t, from, to)
+		cfg.DryRun = true
+		if first := importAll(t, cfg).Blocks[0].MinTime; first != noon-900*day {
+			t.Errorf("with a limit of %d days, the import begins at %s", limit/day, formatTime(first))
+		}
+	}
+	refusing := &reader{answer: failing(0, http.StatusBadRequest)}
+	if _, err := Import(t.Context(), fromServer(t, refusing, &receiver{})); err == nil || !strings.Contains(err.Error(), "no more") || refusing.requests > 20 {
+		t.Errorf("after %d reads that are all refused: %v", refusing.requests, err)
+	}
+}
+
 func TestAServerWithoutSamplesIsNoSource(t *testing.T) {
 	_, blocks := threeBlocks(t)
 	cfg := fromServer(t, serveBlocks(t, blocks), &receiver{})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -53,6 +54,7 @@ type StoredTenant struct {
 // storedBlock is a source of Quorate's own, as an import has planned it.
 type storedBlock struct {
 	salvage.Source
+	version   string // tells its contents apart
 	deletions []wire.NumberedDeletion
 	// counts has the series and samples of each tenant.
 	counts map[quorate.TenantID][2]uint64
@@ -87,8 +89,8 @@ func (i *importer) findStored() (found []salvage.Replica, err error) {
 		return nil, nil
 	case len(other) > 0:
 		return nil, fmt.Errorf("%s has none of Quorate's own files; other sources need an import of their own", other[0])
-	case len(i.cfg.Servers) > 0:
-		return nil, errors.New("a server and Quorate's own files cannot be imported together")
+	case len(i.cfg.Servers)+len(i.cfg.Buckets) > 0:
+		return nil, errors.New("a server or bucket and Quorate's own files cannot be imported together")
 	case i.cfg.Replace:
 		return nil, errors.New("--replace does not work with Quorate's own files: a set has only a part of the series")
 	}
@@ -98,7 +100,7 @@ func (i *importer) findStored() (found []salvage.Replica, err error) {
 }
 
 // storedBlocks surveys replicas, and makes a block of each source that has a selected tenant.
-func (i *importer) storedBlocks(ctx context.Context, replicas []salvage.Replica) (blocks []blockDir, err error) {
+func (i *importer) storedBlocks(ctx context.Context, replicas []salvage.Replica) (blocks []*part, err error) {
 	p := &storedPlan{tenants: make(map[quorate.TenantID]*StoredTenant)}
 	i.stored = p
 	if err := i.readHome(replicas); err != nil {
@@ -130,7 +132,7 @@ func (i *importer) storedBlocks(ctx context.Context, replicas []salvage.Replica)
 }
 
 // archivedBlocks is storedBlocks for a point of an archive.
-func (i *importer) archivedBlocks(ctx context.Context) (blocks []blockDir, err error) {
+func (i *importer) archivedBlocks(ctx context.Context) (blocks []*part, err error) {
 	p := &storedPlan{tenants: make(map[quorate.TenantID]*StoredTenant)}
 	i.stored = p
 	if i.cfg.Stored.Metadata, err = i.cfg.Archive.Point.Dump(); err != nil {
@@ -187,22 +189,22 @@ var errEnough = errors.New("enough")
 
 // survey notes the tenants of a source, and returns its block if it has samples. inUse means that
 // its node serves it, so that it is of the history which the metadata describe.
-func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool) (b blockDir, some bool, err error) {
+func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool) (b *part, some bool, err error) {
 	p, known := i.stored, i.cfg.Stored.Metadata
 	var losses salvage.Losses
 	c, err := source.Open(ctx, &losses)
 	if err != nil {
-		return b, false, err
+		return nil, false, err
 	}
 	p.losses.Join(&losses)
 	if c == nil {
-		return b, false, nil
+		return nil, false, nil
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	if c.MinTime > c.MaxTime || len(c.Tenants) == 0 {
-		return b, false, nil
+		return nil, false, nil
 	}
-	stored := &storedBlock{Source: source, counts: make(map[quorate.TenantID][2]uint64)}
+	stored := &storedBlock{Source: source, version: c.Version, counts: make(map[quorate.TenantID][2]uint64)}
 	if known != nil {
 		stored.deletions = known.DeletionsOf(c.Set)
 	}
@@ -216,16 +218,14 @@ func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool
 			t.Name, t.deltas, t.Doubt = "", false, fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
 		}
 		if t.served = t.served || inUse; t.served && t.Doubt != "" {
-			return b, false, fmt.Errorf("the number %d may mean two tenants in these files: %s. Import with --unused, or one replica at a time", id, t.Doubt)
+			return nil, false, fmt.Errorf("the number %d may mean two tenants in these files: %s. Import with --unused, or one replica at a time", id, t.Doubt)
 		}
 		series, samples := c.Count(id)
 		stored.counts[id] = [2]uint64{series, samples}
 		t.Series, t.Samples = t.Series+series, t.Samples+samples
 		t.MinTime, t.MaxTime = min(t.MinTime, c.MinTime), max(t.MaxTime, c.MaxTime)
 	}
-	b = blockDir{dir: source.Path, stored: stored, version: c.Version}
-	b.meta.MinTime, b.meta.MaxTime = c.MinTime, c.MaxTime+1
-	return b, true, nil
+	return &part{name: source.Path, stored: stored, span: blockmerge.Span{Min: c.MinTime, Max: c.MaxTime}}, true, nil
 }
 
 // tenant returns the plan's entry of a tenant that is in c.
@@ -285,7 +285,7 @@ func (p *storedPlan) assign(cfg StoredConfig, to string) error {
 }
 
 // selected returns the blocks that have a selected tenant, with their IDs and sizes.
-func (p *storedPlan) selected(blocks []blockDir) (some []blockDir) {
+func (p *storedPlan) selected(blocks []*part) (some []*part) {
 	for _, b := range blocks {
 		var routes strings.Builder
 		var series, samples uint64
@@ -298,9 +298,8 @@ func (p *storedPlan) selected(blocks []blockDir) (some []blockDir) {
 		if routes.Len() == 0 {
 			continue
 		}
-		made := madeBlock(b.dir, b.dir+"\n"+b.version+routes.String(), b.meta.MinTime, b.meta.MaxTime, nil)
-		made.stored, made.meta.Stats.NumSeries, made.meta.Stats.NumSamples = b.stored, series, samples
-		some = append(some, made)
+		b.id, b.series, b.samples = partID(b.name+"\n"+b.stored.version+routes.String(), b.span), series, samples
+		some = append(some, b)
 	}
 	return some
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
 // checkTenancy returns an error unless the server keeps the planned tenants apart. One without
@@ -70,24 +71,22 @@ func (s *sender) readsTenant(ctx context.Context, tenant string) (reads bool, er
 
 // sendStored sends the rest of a block of Quorate's own, tenant by tenant. A position is the
 // tenant's place in the block, shifted by 32 bits, and the number of its series that are done.
-func (i *importer) sendStored(ctx context.Context, n int) (err error) {
-	b, plan, losses := &i.blocks[n], i.report.Blocks[n], new(salvage.Losses)
+func (i *importer) sendStored(ctx context.Context, b *part) (err error) {
+	losses := new(salvage.Losses)
 	defer i.stored.losses.Join(losses)
 	c, err := b.stored.Open(ctx, losses)
 	if c == nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	at := i.record.Blocks[plan.ID]
-	at.Labels = externalText(b.external)
-	i.out.startBlock(n, at)
-	w := &sliceWriter{out: i.out, batch: newBatch(), samples: i.cfg.BatchSamples, position: position{series: at.Series}}
+	at := i.out.startPart(b)
+	w := &seriesWriter{out: i.out, batch: newBatch(), samples: i.cfg.BatchSamples, position: at}
 	for place, id := range c.Tenants {
 		t := i.stored.tenants[id]
-		if t == nil || !t.Selected || uint64(place) < at.Series>>32 {
+		if t == nil || !t.Selected || uint64(place) < at>>32 {
 			continue
 		}
-		done := max(uint64(place)<<32, at.Series)
+		done := max(uint64(place)<<32, at)
 		families := c.Metadata(id)
 		w.tenant, w.deltas = t.To, t.deltas
 		err := c.Each(id, uint32(done), func(s *salvage.Series) error {
@@ -103,18 +102,18 @@ func (i *importer) sendStored(ctx context.Context, n int) (err error) {
 			err = w.flush(ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", b.dir, err)
+			return fmt.Errorf("%s: %w", b.name, err)
 		}
 	}
-	return i.out.endBlock(losses.Count() == 0)
+	return i.out.endPart(losses.Count() == 0, nil)
 }
 
 // sendSeries adds what is selected and not deleted of a series to the writer.
-func (i *importer) sendSeries(ctx context.Context, w *sliceWriter, b *blockDir, tenant quorate.TenantID, s *salvage.Series, families map[string]metadata.Metadata) error {
+func (i *importer) sendSeries(ctx context.Context, w *seriesWriter, b *part, tenant quorate.TenantID, s *salvage.Series, families map[string]metadata.Metadata) error {
 	if err := ctx.Err(); err != nil || s.Labels.IsEmpty() {
 		return err
 	}
-	lset := extended(s.Labels, b.external, i.builder)
+	lset := blockmerge.Extend(s.Labels, b.added, i.builder)
 	if len(i.selectors) > 0 && !matchesAny(lset, i.selectors) {
 		return nil
 	}
@@ -131,8 +130,8 @@ func (i *importer) sendSeries(ctx context.Context, w *sliceWriter, b *blockDir, 
 	w.batch.begin(lset)
 	some := false
 	for _, run := range s.Runs {
-		w.sampleIterator = run.Iterator(w.sampleIterator)
-		sent, err := w.writeSamples(ctx, &tsdb.DeletedIterator{Iter: w.sampleIterator, Intervals: deleted}, mint, maxt)
+		w.iterator = run.Iterator(w.iterator)
+		sent, err := w.writeSamples(ctx, &tsdb.DeletedIterator{Iter: w.iterator, Intervals: deleted}, mint, maxt)
 		if err != nil {
 			return err
 		}
@@ -175,8 +174,8 @@ func familyOf(name string, families map[string]metadata.Metadata) (metadata.Meta
 // endStored ends an import of Quorate's own files that has read them all. It forgets the
 // progress, because the files may be imported again into a cluster that was restored again.
 func (i *importer) endStored() error {
-	for _, b := range i.report.Blocks {
-		delete(i.record.Blocks, b.ID)
+	for _, p := range i.parts {
+		delete(i.record.Parts, p.id)
 	}
 	return errors.Join(i.out.save(), i.stored.incomplete(&i.cfg))
 }

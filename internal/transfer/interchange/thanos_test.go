@@ -1,9 +1,7 @@
 package interchange
 
 import (
-	"bytes"
 	"encoding/json"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +9,10 @@ import (
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 // ofThanos adds Thanos' section to the meta.json of a block.
@@ -24,7 +26,7 @@ func ofThanos(t *testing.T, block string, resolution int64, external map[string]
 
 func changeMeta(t *testing.T, block string, change func(meta map[string]any)) {
 	t.Helper()
-	path := filepath.Join(block, metaFile)
+	path := filepath.Join(block, tsdbblock.MetaFile)
 	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +63,7 @@ func TestExternalLabelsBecomeLabels(t *testing.T) {
 	ofThanos(t, up(t, dir, 1), 0, map[string]string{"cluster": "us", "replica": "1"})
 	up(t, dir, 2) // of a Prometheus
 	for name, c := range map[string]struct {
-		external ExternalLabels
+		external blockmerge.ExternalLabels
 		match    []string
 		want     []string
 	}{
@@ -70,14 +72,20 @@ func TestExternalLabelsBecomeLabels(t *testing.T) {
 			`{__name__="up", cluster="own", job="b", replica="1"}`, `{__name__="up", cluster="own", job="b"}`,
 			`{__name__="up", cluster="us", job="a", replica="0"}`, `{__name__="up", cluster="us", job="a", replica="1"}`, `{__name__="up", job="a"}`,
 		}},
-		"but the replica's": {external: ExternalLabels{Replica: []string{"replica"}}, want: []string{
+		"but the replica's": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}}, want: []string{
 			`{__name__="up", cluster="eu", job="a"}`, `{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`, `{__name__="up", job="a"}`,
 		}},
-		"with one for those that lack it": {external: ExternalLabels{Replica: []string{"replica"}, Added: map[string]string{"cluster": "home"}}, want: []string{
+		"with one for those that lack it": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}, Added: map[string]string{"cluster": "home"}}, want: []string{
 			`{__name__="up", cluster="eu", job="a"}`, `{__name__="up", cluster="home", job="a"}`, `{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`,
 		}},
-		"selected by the added one": {external: ExternalLabels{Replica: []string{"replica"}, Added: map[string]string{"cluster": "home"}}, match: []string{`{cluster="home"}`}, want: []string{
+		"selected by the added one": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}, Added: map[string]string{"cluster": "home"}}, match: []string{`{cluster="home"}`}, want: []string{
 			`{__name__="up", cluster="home", job="a"}`,
+		}},
+		"selected by the one that is dropped": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}}, match: []string{`{replica="1"}`}, want: []string{
+			`{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`,
+		}},
+		"selected by those that are not taken": {external: blockmerge.ExternalLabels{Only: []string{}}, match: []string{`{cluster="eu",replica="0"}`}, want: []string{
+			`{__name__="up", job="a"}`,
 		}},
 		"selected by them": {match: []string{`{cluster="us",replica!="1"}`, `{cluster="own",replica="1"}`}, want: []string{
 			`{__name__="up", cluster="own", job="b", replica="1"}`, `{__name__="up", cluster="us", job="a", replica="0"}`,
@@ -104,13 +112,13 @@ func TestClustersAreNotMergedInSilence(t *testing.T) {
 	ofThanos(t, up(t, dir, 0), 0, map[string]string{"cluster": "us", "replica": "0"})
 	r := &receiver{}
 	for name, c := range map[string]struct {
-		external ExternalLabels
+		external blockmerge.ExternalLabels
 		refused  bool
 	}{
-		"none is taken":                    {ExternalLabels{Only: []string{}}, true},
-		"the one that differs is left out": {ExternalLabels{Only: []string{"replica"}}, true},
-		"the one that differs is taken":    {ExternalLabels{Only: []string{"cluster"}}, false},
-		"they are copies":                  {ExternalLabels{Only: []string{}, Replica: []string{"cluster"}}, false},
+		"none is taken":                    {blockmerge.ExternalLabels{Only: []string{}}, true},
+		"the one that differs is left out": {blockmerge.ExternalLabels{Only: []string{"replica"}}, true},
+		"the one that differs is taken":    {blockmerge.ExternalLabels{Only: []string{"cluster"}}, false},
+		"they are copies":                  {blockmerge.ExternalLabels{Only: []string{}, Replica: []string{"cluster"}}, false},
 	} {
 		_, err := Import(t.Context(), ImportConfig{Endpoint: r.endpoint(), Paths: []string{dir}, External: c.external})
 		if refused := err != nil && strings.Contains(err.Error(), `the external label cluster ("eu" and "us")`); refused != c.refused || !refused && err != nil {
@@ -130,9 +138,9 @@ func TestTheStateKnowsTheExternalLabels(t *testing.T) {
 	dir := t.TempDir()
 	ofThanos(t, up(t, dir, 0), 0, map[string]string{"cluster": "eu"})
 	r := &receiver{}
-	cfg := ImportConfig{Endpoint: r.endpoint(), Paths: []string{dir}, StateFile: filepath.Join(t.TempDir(), "state"), External: ExternalLabels{Only: []string{}}}
+	cfg := ImportConfig{Endpoint: r.endpoint(), Paths: []string{dir}, StateFile: filepath.Join(t.TempDir(), "state"), External: blockmerge.ExternalLabels{Only: []string{}}}
 	importAll(t, cfg)
-	cfg.External = ExternalLabels{}
+	cfg.External = blockmerge.ExternalLabels{}
 	if report := importAll(t, cfg); report.Samples != 20 {
 		t.Errorf("%d samples are written under other labels, want 20", report.Samples)
 	}
@@ -160,39 +168,39 @@ func TestABucketOfThanos(t *testing.T) {
 	marked := sources(ofThanos(t, up(t, dir, 0), 0, eu), id(first), id(second), id(alone))
 	uncompactable := ofThanos(t, up(t, dir, 7), 0, eu)
 	for path, text := range map[string]string{
-		filepath.Join(marked, deletionMark): `{"version":1}`, filepath.Join(uncompactable, "no-compact-mark.json"): `{"version":1}`, filepath.Join(dir, "bucket-index.json.gz"): "",
+		filepath.Join(marked, tsdbblock.DeletionMark): `{"version":1}`, filepath.Join(uncompactable, "no-compact-mark.json"): `{"version":1}`, filepath.Join(dir, "bucket-index.json.gz"): "",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	partial := up(t, dir, 9)
-	if err := os.Remove(filepath.Join(partial, metaFile)); err != nil {
+	if err := os.Remove(filepath.Join(partial, tsdbblock.MetaFile)); err != nil {
 		t.Fatal(err)
 	}
-	var log bytes.Buffer
-	found, _, err := findBlocks([]string{dir}, slog.New(slog.NewTextHandler(&log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got []string
-	for _, b := range found {
-		got = append(got, b.dir)
-	}
-	if want := []string{compacted, shard, alone, uncompactable}; !slices.Equal(got, want) {
-		t.Errorf("the blocks are\n%q, want\n%q", got, want)
-	}
-	for _, left := range []string{first, second, aggregates, marked, partial} {
-		if !strings.Contains(log.String(), left) {
-			t.Errorf("nothing is said of %s:\n%s", left, &log)
+	found, left, err := dryRun(t, dir)
+	require.NoError(t, err)
+	require.Equal(t, []string{compacted, shard, alone, uncompactable}, found)
+	require.ElementsMatch(t, []string{first, second, aggregates, marked, partial}, left)
+	_, _, err = dryRun(t, aggregates)
+	require.ErrorContains(t, err, "import them with --downsampled")
+	found, _, err = dryRun(t, marked)
+	require.NoError(t, err)
+	require.Equal(t, []string{marked}, found, "a marked block that is named")
+}
+
+// dryRun returns the blocks that an import would read, and those that it would leave out.
+func dryRun(t *testing.T, path string) (found, left []string, _ error) {
+	t.Helper()
+	report, err := Import(t.Context(), ImportConfig{Endpoint: new(receiver).endpoint(), Paths: []string{path}, DryRun: true, Planned: func(plan *BlockPlan) {
+		for _, l := range plan.LeftOut {
+			left = append(left, l.Name)
 		}
+	}})
+	for _, b := range report.Blocks {
+		found = append(found, b.Dir)
 	}
-	if _, _, err := findBlocks([]string{aggregates}, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "downsampled to a resolution of 5m0s") {
-		t.Errorf("of a downsampled block alone: %v", err)
-	}
-	if named, _, err := findBlocks([]string{marked}, slog.New(slog.DiscardHandler)); err != nil || len(named) != 1 {
-		t.Errorf("a marked block that is named: %v, %v", named, err)
-	}
+	return found, left, err
 }
 
 // While a block is being split, the first shard may exist before the others.
@@ -204,7 +212,7 @@ func TestAShardDoesNotTakeTheWholeBlocksPlace(t *testing.T) {
 		parent := map[string]any{"ulid": filepath.Base(whole), "minTime": 0, "maxTime": 1}
 		meta["compaction"] = map[string]any{"level": 2, "sources": []string{filepath.Base(whole)}, "parents": []any{parent}}
 	})
-	found, _, err := findBlocks([]string{dir}, slog.New(slog.DiscardHandler))
+	found, _, err := dryRun(t, dir)
 	if err != nil || len(found) != 2 {
 		t.Errorf("%d blocks are imported, want both: %v", len(found), err)
 	}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/base/counttext"
+	"github.com/quorate/quorate/internal/base/sizetext"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+	"github.com/quorate/quorate/internal/transfer/interchange"
+)
+
+// holesListed is the number of a source's holes that a plan lists. A dry run lists all.
+const holesListed = 20
+
+// showPlan prints the plan for blocks: as the result of a dry run, and otherwise above the progress.
+func (c *importCommand) showPlan(progress, result io.Writer, plan *interchange.BlockPlan) {
+	var text strings.Builder
+	for _, s := range plan.Sources {
+		describeSource(&text, s, c.DryRun)
+	}
+	describeLeftOut(&text, plan.Plan, c.DryRun)
+	if name := likelyReplicaLabel(plan.Sources); name != "" {
+		fmt.Fprintf(&text, "note: blocks differ in the label %[1]s, so each replica gets series of its own; --replica-label=%[1]s joins them\n", name)
+	}
+	if plan.ScratchBytes > 0 {
+		fmt.Fprintf(&text, "plan: the copies of blocks need at least %s in %s\n", sizetext.Round(uint64(plan.ScratchBytes)), plan.ScratchDir)
+	}
+	if c.DryRun {
+		progress = result
+	}
+	_, _ = io.WriteString(progress, text.String()) // the next line of the result reports an error
+}
+
+func describeSource(text *strings.Builder, s *blockmerge.Source, allHoles bool) {
+	coverage, some := s.Coverage()
+	if !some {
+		return
+	}
+	var blocks int
+	var bytes, samples uint64
+	for _, b := range s.Blocks() {
+		if !b.Span.IsEmpty() {
+			blocks, bytes, samples = blocks+1, bytes+uint64(b.Bytes()), samples+b.Samples
+		}
+	}
+	name := s.Labels.String()
+	if s.Labels.IsEmpty() {
+		name = "no external labels"
+	}
+	if s.Tenant != "" {
+		name = fmt.Sprintf("tenant %q, %s", s.Tenant, name)
+	}
+	fmt.Fprintf(text, "plan: %s: %s, %s, %s, about %d samples\n", name, coverage.Span, counttext.Of(blocks, "block", "blocks"), sizetext.Round(bytes), samples)
+	if len(coverage.Replicas) > 0 {
+		fmt.Fprintf(text, "  replicas: %s\n", strings.Join(coverage.Replicas, ", "))
+	}
+	for _, every := range slices.Backward(slices.Sorted(maps.Keys(coverage.Downsampled))) {
+		for _, span := range coverage.Downsampled[every] {
+			fmt.Fprintf(text, "  a point every %s: %s\n", model.Duration(every), span)
+		}
+	}
+	for n, hole := range coverage.Holes {
+		if n == holesListed && !allHoles {
+			fmt.Fprintf(text, "  and %d more holes, which --dry-run lists\n", len(coverage.Holes)-n)
+			break
+		}
+		length := time.Duration(hole.Max+1-hole.Min) * time.Millisecond
+		fmt.Fprintf(text, "  hole: no blocks from %s (%s)\n", hole, model.Duration(length.Round(time.Minute)))
+	}
+}
+
+// describeLeftOut names the blocks whose samples may be lost or that are damaged, and with all also the harmless ones.
+func describeLeftOut(text *strings.Builder, plan *blockmerge.Plan, all bool) {
+	harmless := 0
+	for _, l := range plan.LeftOut {
+		switch {
+		case l.Missed:
+			fmt.Fprintf(text, "missing: %s\n", l)
+		case all || l.IsDamaged():
+			fmt.Fprintf(text, "not needed: %s\n", l.Name)
+		default:
+			harmless++
+		}
+	}
+	if harmless > 0 {
+		fmt.Fprintf(text, "not needed: %s, since other blocks have all their selected samples\n", counttext.Of(harmless, "block", "blocks"))
+	}
+	if plan.Unselected > 0 {
+		fmt.Fprintf(text, "left out: %s whose external labels do not agree with --match\n", counttext.Of(plan.Unselected, "block", "blocks"))
+	}
+	if len(plan.Tenants) > 0 {
+		fmt.Fprintf(text, "left out: the tenants %q\n", plan.Tenants)
+	}
+}
+
+// likelyReplicaLabel returns a label with "replica" in its name in which sources differ, or nothing.
+func likelyReplicaLabel(sources []*blockmerge.Source) (name string) {
+	values := map[string]string{}
+	for _, s := range sources {
+		s.Labels.Range(func(l labels.Label) {
+			if other, seen := values[l.Name]; seen && other != l.Value && strings.Contains(strings.ToLower(l.Name), "replica") {
+				name = l.Name
+			}
+			values[l.Name] = l.Value
+		})
+	}
+	return name
+}
+
+// printCheck prints what an import has left out on purpose, and what it has read back.
+func printCheck(w io.Writer, report interchange.ImportReport) error {
+	var text strings.Builder
+	if report.Duplicates > 0 {
+		fmt.Fprintf(&text, "left out: %s of other replicas or overlapping blocks\n", counttext.Of(report.Duplicates, "sample", "samples"))
+	}
+	check := report.Check
+	for _, line := range check.Differences {
+		fmt.Fprintf(&text, "differs: %s\n", line)
+	}
+	if check.Days > 0 {
+		fmt.Fprintf(&text, "check: %d of %d series that were read back from %s agree with the source, in %d samples\n",
+			check.Series, check.Series+check.Rewritten+check.Different, counttext.Of(check.Days, "day", "days"), check.Samples)
+	}
+	if check.Crowded > 0 {
+		fmt.Fprintf(&text, "note: the server has further samples in %d of these series, so only some were compared. If another replica has written them, counters may seem to reset\n", check.Crowded)
+	}
+	if check.Rewritten > 0 {
+		fmt.Fprintf(&text, "note: %d of these series are not stored as they were sent. The tenant has settings that change or drop series, so that may be intended\n", check.Rewritten)
+	}
+	if check.Unread != nil {
+		fmt.Fprintf(&text, "check: not finished, since a read has failed: %v\n", check.Unread)
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}

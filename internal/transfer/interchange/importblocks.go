@@ -1,0 +1,265 @@
+package interchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/archive/store"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+	"github.com/quorate/quorate/internal/transfer/tsdbblock"
+)
+
+// BlockPlan is what an import will do with the blocks that it has found.
+type BlockPlan struct {
+	*blockmerge.Plan
+	// ScratchBytes is the local space that the copies of a bucket's blocks need at least, in ScratchDir.
+	ScratchBytes int64
+	ScratchDir   string
+}
+
+// blockImport is the part of an import that deals with blocks. Its methods do nothing if it is nil.
+type blockImport struct {
+	cfg     *ImportConfig
+	plan    *blockmerge.Plan
+	scratch scratch
+	// damage has the first error of each block that has turned out damaged while it was read.
+	damage  []error
+	damaged []*tsdbblock.Block
+}
+
+// addBlocks plans the import of the blocks in the buckets and some directories.
+func (i *importer) addBlocks(ctx context.Context, dirs []string) (err error) {
+	cfg := &i.cfg
+	if len(dirs)+len(cfg.Buckets) == 0 {
+		return nil
+	}
+	options := &blockmerge.Options{
+		Span: cfg.Selection.span(), Selectors: i.selectors, External: cfg.External, Downsampled: cfg.Blocks.Downsampled,
+		TenantLabel: cfg.Blocks.TenantLabel, FromTenant: cmp.Or(cfg.Stored.TenantName, cfg.Endpoint.Tenant), ToTenant: cfg.Endpoint.Tenant,
+	}
+	if options.Counters, err = parseSelectors(cfg.Blocks.Counters); err != nil {
+		return err
+	}
+	blocks, err := listBlocks(ctx, cfg, dirs, options.FromTenant)
+	if err != nil {
+		return err
+	}
+	plan, err := blockmerge.NewPlan(ctx, blocks, options)
+	if err != nil {
+		return err
+	}
+	i.blocks = &blockImport{cfg: cfg, plan: plan, scratch: scratch{cfg: cfg}}
+	if missed := i.blocks.incomplete(); missed != nil && cfg.Replace { // it might delete the server's copy of those samples
+		return fmt.Errorf("nothing is replaced, because %w", missed)
+	}
+	numbers, exports := i.reportBlocks(plan), deltaExports{}
+	for _, merged := range plan.Parts {
+		i.parts = append(i.parts, i.blocks.newPart(merged, numbers, slices.ContainsFunc(merged.Blocks(), exports.has)))
+	}
+	return nil
+}
+
+func listBlocks(ctx context.Context, cfg *ImportConfig, dirs []string, tenant string) (all []*tsdbblock.Block, _ error) {
+	for _, dir := range dirs {
+		blocks, err := tsdbblock.ListDirectory(ctx, dir, tenant, cfg.Logger)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, blocks...)
+	}
+	retrier := &retrier{patience: cfg.Patience, logger: cfg.Logger}
+	retry := func(ctx context.Context, attempt func(context.Context) error) error {
+		return retrier.do(ctx, func(ctx context.Context) error {
+			err := attempt(ctx)
+			if err != nil && !store.IsTemporary(err) {
+				return final{err}
+			}
+			return err
+		})
+	}
+	for _, b := range cfg.Buckets {
+		blocks, err := (&tsdbblock.Bucket{Store: b.Store, URL: b.URL, Retry: retry}).List(ctx, tenant)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, blocks...)
+	}
+	return all, nil
+}
+
+// reportBlocks lists the blocks of a plan in the report, and returns their numbers there.
+func (i *importer) reportBlocks(plan *blockmerge.Plan) map[*tsdbblock.Block]int {
+	var uses []blockmerge.Use
+	for _, s := range plan.Sources {
+		uses = append(uses, s.Blocks()...)
+	}
+	slices.SortStableFunc(uses, func(a, b blockmerge.Use) int { return cmp.Compare(a.Meta.MinTime, b.Meta.MinTime) })
+	numbers := make(map[*tsdbblock.Block]int, len(uses))
+	for _, u := range uses {
+		numbers[u.Block] = len(i.report.Blocks)
+		i.report.Blocks = append(i.report.Blocks, BlockReport{
+			ID: u.Meta.ULID.String(), Dir: u.Name, MinTime: u.Span.Min, MaxTime: u.Span.Max, Series: u.Series, Samples: u.Samples,
+		})
+	}
+	return numbers
+}
+
+func (b *blockImport) newPart(merged *blockmerge.Part, numbers map[*tsdbblock.Block]int, deltas bool) *part {
+	p := &part{id: partID(merged.Content(), merged.Span), span: merged.Span, tenant: merged.Source.Tenant, merged: merged}
+	blocks, samples := merged.Blocks(), merged.Samples()
+	for n, block := range blocks {
+		p.samples += samples[n]
+		p.shares = append(p.shares, blockShare{numbers[block], float64(samples[n])})
+	}
+	for n := range p.shares {
+		p.shares[n].ofPart /= float64(max(p.samples, 1))
+	}
+	day := time.UnixMilli(p.span.Min).UTC().Format(time.DateOnly)
+	p.name = fmt.Sprintf("%s of block %s", day, blocks[slices.Index(samples, slices.Max(samples))].Meta.ULID)
+	if len(blocks) > 1 {
+		p.name += fmt.Sprintf(" and %d more", len(blocks)-1)
+	}
+	p.open = func(ctx context.Context) (source, error) { return b.open(ctx, merged, deltas) }
+	return p
+}
+
+// announce shows the plan. It returns an error if the import should not begin.
+func (b *blockImport) announce(parts []*part) error {
+	if b == nil {
+		return nil
+	}
+	b.scratch.schedule(parts)
+	b.cfg.Planned(&BlockPlan{Plan: b.plan, ScratchBytes: b.scratch.blocks.Space(0), ScratchDir: b.scratch.parent()})
+	missed := b.incomplete()
+	switch {
+	case missed == nil:
+	case len(b.plan.Sources)+b.plan.Unselected == 0:
+		return fmt.Errorf("no block can be imported: %w", missed)
+	case b.cfg.DryRun:
+		b.cfg.Logger.Warn("the import will be incomplete, and end with the exit code 1", "blocks", len(b.plan.Missed()))
+	case !b.cfg.ContinueOnError && slices.ContainsFunc(b.plan.Missed(), blockmerge.LeftOut.IsDamaged):
+		return fmt.Errorf("nothing was sent, since blocks are damaged; --continue-on-error imports the others: %w", missed)
+	}
+	return nil
+}
+
+// start checks the server, and begins the downloads.
+func (b *blockImport) start(ctx context.Context, to *sender) error {
+	if b == nil {
+		return nil
+	}
+	var tenants []string
+	for _, s := range b.plan.Sources {
+		tenants = append(tenants, s.Tenant)
+	}
+	if tenants = slices.Compact(tenants); len(tenants) > 1 {
+		apart, err := to.readsTenant(ctx, tenants[1])
+		if err != nil {
+			return err
+		}
+		if !apart {
+			return fmt.Errorf("the server ignores the tenant's header, so it would mix the tenants %q: set multi_tenancy.enabled there, or choose one with --source-tenant", tenants)
+		}
+	}
+	return b.scratch.start(ctx)
+}
+
+// close ends the downloads. Unless the import has finished, the next run finds the copies.
+func (b *blockImport) close(finished bool) error {
+	if b == nil {
+		return nil
+	}
+	return b.scratch.close(finished, b.damaged)
+}
+
+// incomplete returns an error that lists the blocks whose samples may be missing.
+func (b *blockImport) incomplete() error {
+	if b == nil {
+		return nil
+	}
+	missed := slices.Clone(b.damage)
+	for _, l := range b.plan.Missed() {
+		missed = append(missed, errors.New(l.String()))
+	}
+	if len(missed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("these skipped blocks hold samples that may be in no imported block:\n%w", errors.Join(missed...))
+}
+
+// blockSource reads a part of blocks.
+type blockSource struct {
+	reader  *blockmerge.Reader // nil if nothing is selected
+	deltas  bool
+	skipped bool
+}
+
+func (b *blockImport) open(ctx context.Context, merged *blockmerge.Part, deltas bool) (source, error) {
+	open, err := b.scratch.await(ctx, merged)
+	if err != nil {
+		return nil, err
+	}
+	s := &blockSource{reader: merged.Reader(open), deltas: deltas}
+	s.reader.Damaged = func(block *tsdbblock.Block, err error) error {
+		err = fmt.Errorf("block %s is %w", block.Name, err)
+		known := slices.Contains(b.damaged, block)
+		if !known {
+			b.damaged = append(b.damaged, block)
+		}
+		switch {
+		case b.cfg.Replace:
+			return err
+		case !b.cfg.ContinueOnError:
+			return fmt.Errorf("%w (--continue-on-error skips what cannot be read)", err)
+		case !known:
+			b.cfg.Logger.Warn("what cannot be read of a block is skipped", "err", err)
+			b.damage = append(b.damage, err)
+		}
+		s.skipped = true
+		return nil
+	}
+	return s, nil
+}
+
+func (s *blockSource) each(ctx context.Context, after uint64, do func(*blockmerge.Series) error) error {
+	if s.reader == nil {
+		return nil
+	}
+	return s.reader.Each(ctx, after, do)
+}
+
+func (s *blockSource) eachBlock(ctx context.Context, do func(ownSeries, blockmerge.Span) error) error {
+	if s.reader == nil {
+		return nil
+	}
+	return s.reader.EachBlock(ctx, func(span blockmerge.Span, scan func(func(labels.Labels)) error) error {
+		var own ownSeries
+		if err := scan(own.add); err != nil {
+			return err
+		}
+		return do(own, span)
+	})
+}
+
+// attempt calls read once, because a file that fails once fails again.
+func (*blockSource) attempt(ctx context.Context, read func(context.Context) error) error {
+	return read(ctx)
+}
+
+func (s *blockSource) hasDeltas() bool { return s.deltas }
+
+func (s *blockSource) isWhole() bool { return !s.skipped }
+
+// Close closes the blocks.
+func (s *blockSource) Close() error {
+	if s.reader == nil {
+		return nil
+	}
+	return s.reader.Close()
+}

@@ -1,0 +1,255 @@
+package interchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+)
+
+// Import writes the samples of blocks, files and servers to a server. The report is valid also if
+// there is an error. After an interruption, the same call resumes at the position in the state file.
+func Import(ctx context.Context, cfg ImportConfig) (ImportReport, error) {
+	if err := cfg.Validate(); err != nil {
+		return ImportReport{}, fmt.Errorf("import: %w", err)
+	}
+	cfg = cfg.withDefaults()
+	start := time.Now()
+	i := &importer{cfg: cfg, builder: labels.NewBuilder(labels.EmptyLabels())}
+	err := i.run(ctx)
+	i.listBlocks()
+	i.report.Series = i.seen.count()
+	if i.stored != nil {
+		i.report.Tenants, i.report.Unreadable = i.stored.list(), i.stored.losses.Lines()
+	}
+	i.report.Elapsed = time.Since(start)
+	if err != nil {
+		err = fmt.Errorf("import: %w", err)
+	}
+	return i.report, err
+}
+
+// importer is one run of Import. It reads and encodes in the caller's goroutine; its
+// outbox sends.
+type importer struct {
+	cfg       ImportConfig
+	selectors [][]*labels.Matcher
+	parts     []*part
+	blocks    *blockImport // nil without blocks
+	stored    *storedPlan  // nil unless the parts are Quorate's own
+	state     *importState
+	record    *importRecord
+	builder   *labels.Builder
+	out       *outbox
+	report    ImportReport
+	seen      distinct // series already sent
+}
+
+func (i *importer) run(ctx context.Context) (err error) {
+	if i.selectors, err = i.cfg.Selection.parse(); err != nil {
+		return err
+	}
+	if err := i.findParts(ctx); err != nil {
+		return err
+	}
+	if err := i.resume(); err != nil {
+		return err
+	}
+	if err := i.blocks.announce(i.parts); err != nil || i.cfg.DryRun {
+		return err
+	}
+	if skipped := i.report.skipped(); skipped > 0 {
+		i.cfg.Logger.Info("skipping blocks imported by an earlier run; delete the state file to send them again", "blocks", skipped, "state", i.cfg.StateFile)
+	}
+	if err := i.transfer(ctx); err != nil {
+		return errors.Join(err, i.blocks.close(false))
+	}
+	if i.stored != nil {
+		return i.endStored()
+	}
+	return errors.Join(i.blocks.close(true), i.blocks.incomplete(), i.check(ctx))
+}
+
+// findParts lists what is imported in order of time. Quorate's own files are in the order of their sets.
+func (i *importer) findParts(ctx context.Context) error {
+	stored, err := i.findStoredParts(ctx)
+	if err != nil || i.stored != nil {
+		i.addParts(stored)
+		return err
+	}
+	var dirs []string
+	for _, path := range i.cfg.Paths {
+		if !isFile(path) {
+			dirs = append(dirs, path)
+			continue
+		}
+		parts, err := i.textParts(ctx, path)
+		if err != nil {
+			return err
+		}
+		i.addParts(parts)
+	}
+	if err := i.addBlocks(ctx, dirs); err != nil {
+		return err
+	}
+	for n := range i.cfg.Servers {
+		parts, err := i.serverParts(ctx, &i.cfg.Servers[n])
+		if err != nil {
+			return err
+		}
+		i.addParts(parts)
+	}
+	slices.SortStableFunc(i.parts, func(a, b *part) int { return cmp.Compare(a.span.Min, b.span.Min) })
+	return nil
+}
+
+// findStoredParts sets i.stored if the source is an archive, or Quorate's own files.
+func (i *importer) findStoredParts(ctx context.Context) ([]*part, error) {
+	if i.cfg.Archive != nil {
+		return i.archivedBlocks(ctx)
+	}
+	replicas, err := i.findStored()
+	if err != nil || len(replicas) == 0 {
+		return nil, err
+	}
+	return i.storedBlocks(ctx, replicas)
+}
+
+// addParts adds what is selected of parts that are not made of blocks. The report lists each as a block.
+func (i *importer) addParts(parts []*part) {
+	selected := i.cfg.Selection.span()
+	for _, p := range parts {
+		p.samples = uint64(p.span.Share(selected) * float64(p.samples))
+		p.span, p.added = p.span.Within(selected), labels.FromMap(i.cfg.External.Added)
+		b := BlockReport{ID: p.id, Dir: p.name, MinTime: p.span.Min, MaxTime: p.span.Max}
+		if !p.span.IsEmpty() {
+			b.Series, b.Samples = p.series, p.samples
+			p.shares = []blockShare{{len(i.report.Blocks), 1}}
+			i.parts = append(i.parts, p)
+		}
+		i.report.Blocks = append(i.report.Blocks, b)
+	}
+}
+
+// resume reads from the state file what earlier runs have done.
+func (i *importer) resume() (err error) {
+	i.state = &importState{Version: importStateVersion}
+	if i.cfg.StateFile != "" {
+		if i.state, err = readImportState(i.cfg.StateFile); err != nil {
+			return err
+		}
+	}
+	i.record = i.state.record(&i.cfg.Endpoint, &i.cfg.Selection, i.cfg.Replace)
+	for _, p := range i.parts {
+		if i.record.Parts[p.id].Labels != externalText(p.added) { // it was started with other labels
+			delete(i.record.Parts, p.id)
+		}
+		p.earlier, p.done = i.record.Parts[p.id].Samples, i.record.Parts[p.id].Done
+	}
+	if i.cfg.Replace {
+		i.startReplacing()
+	}
+	i.listBlocks()
+	return nil
+}
+
+// transfer sends the rest of all parts, and records that.
+func (i *importer) transfer(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	i.out = newOutbox(cancel, i)
+	var d *deleter
+	if i.cfg.Replace {
+		d = newDeleter(&i.cfg)
+		if err := d.check(ctx); err != nil {
+			return err
+		}
+	}
+	// Save it before sending anything, so that an unwritable state file is reported now and not after hours.
+	if err := i.out.save(); err != nil {
+		return err
+	}
+	return i.out.close(i.sendAll(ctx, d))
+}
+
+func (i *importer) sendAll(ctx context.Context, d *deleter) error {
+	if i.stored != nil {
+		if err := i.checkTenancy(ctx); err != nil {
+			return err
+		}
+	}
+	if err := i.blocks.start(ctx, i.out.sender); err != nil {
+		return err
+	}
+	for _, group := range groups(i.parts) {
+		if d != nil {
+			if err := i.clear(ctx, d, group); err != nil {
+				return err
+			}
+		}
+		for _, p := range group {
+			if err := i.send(ctx, p); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// send sends the rest of a part. It returns after all of it was acknowledged.
+func (i *importer) send(ctx context.Context, p *part) (err error) {
+	if p.done {
+		return nil
+	}
+	if p.stored != nil {
+		return i.sendStored(ctx, p)
+	}
+	from, err := p.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, from.Close()) }()
+	after := i.out.startPart(p)
+	probes := i.newProbes(p)
+	if err := from.attempt(ctx, func(ctx context.Context) error { return i.sendSeriesOf(ctx, p, from, after, probes) }); err != nil {
+		return fmt.Errorf("%s: %w", p.name, err)
+	}
+	return i.out.endPart(from.isWhole(), probes.chosen)
+}
+
+// sendSeriesOf sends the series of a part after a position.
+func (i *importer) sendSeriesOf(ctx context.Context, p *part, from source, after uint64, probes *probeChooser) error {
+	// within is true because an earlier attempt may still have requests in flight.
+	w := &seriesWriter{out: i.out, batch: newBatch(), tenant: p.tenant, samples: i.cfg.BatchSamples, position: after, within: true}
+	ofTenant := xxhash.Sum64String(p.tenant)
+	err := from.each(ctx, after, func(s *blockmerge.Series) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		w.deltas = from.hasDeltas()
+		sent, err := w.write(ctx, s, p.span.Min, p.span.Max)
+		if err != nil {
+			return fmt.Errorf("series %s: %w", s.Labels, err)
+		}
+		i.report.Duplicates += uint64(s.Duplicates)
+		if sent {
+			i.seen.add(s.Labels.Hash() ^ ofTenant)
+			probes.offer(s)
+		}
+		if !from.isWhole() {
+			return w.endSeries(ctx, 0) // so that another run meets the damage too
+		}
+		return w.endSeries(ctx, s.Position)
+	})
+	if err != nil {
+		return err
+	}
+	return w.flush(ctx)
+}

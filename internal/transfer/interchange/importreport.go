@@ -1,0 +1,87 @@
+package interchange
+
+import "time"
+
+// ImportProgress is how far an import is.
+type ImportProgress struct {
+	// Done and Total count samples, according to the blocks' metadata. With InBlocks they count
+	// blocks, because the samples of a source are not known before they are read.
+	Done, Total uint64
+	InBlocks    bool
+	// Written is the number of samples that this run has written.
+	Written uint64
+}
+
+// ImportReport is the result of an import, or of a dry run.
+type ImportReport struct {
+	// Blocks are the blocks found, in the order of their import.
+	Blocks []BlockReport
+	// Series is the number of different series sent, Samples the number of samples
+	// written, Histograms the number of native histograms among them.
+	Series, Samples, Histograms uint64
+	// Replaced is the number of existing series whose samples were deleted, summed over
+	// the blocks and days.
+	Replaced uint64
+	// Refused is the number of samples that the server refused. Refusals has the
+	// reasons of the first few.
+	Refused  uint64
+	Refusals []string
+	// Requests is the number of requests that the server answered, Retries the number
+	// of repeated ones, Bytes the size of their bodies.
+	Requests, Retries uint64
+	Bytes             uint64
+	// Tenants are those in Quorate's own files. Unreadable says what cannot be read of the
+	// files. WithoutDeletions is the number of those whose later deletions are not known.
+	// Outvoted are the replicas that were left out because they differ from a majority.
+	Tenants          []StoredTenant
+	Unreadable       []string
+	Outvoted         []string
+	WithoutDeletions int
+	// Duplicates is the number of samples that were left out because another block or replica has their time.
+	Duplicates uint64
+	// Check is the result of reading samples back.
+	Check CheckReport
+	// Elapsed is the duration of the import.
+	Elapsed time.Duration
+}
+
+// BlockReport is one block of an import.
+type BlockReport struct {
+	// ID is the block's ULID, Dir its directory.
+	ID, Dir string
+	// MinTime and MaxTime (ms) are the closed range that is imported; MinTime is
+	// greater than MaxTime if it is empty.
+	MinTime, MaxTime int64
+	// Series and Samples are the numbers to import according to the block's metadata,
+	// or an estimate if only a part is selected.
+	Series, Samples uint64
+	// Earlier is the number of samples imported by earlier runs. Done reports whether
+	// that is all of them.
+	Earlier uint64
+	Done    bool
+}
+
+// listBlocks brings the report's blocks up to date with the progress of their parts.
+func (i *importer) listBlocks() {
+	blocks := i.report.Blocks
+	for n := range blocks {
+		blocks[n].Earlier, blocks[n].Done = 0, true
+	}
+	for _, p := range i.parts {
+		for _, share := range p.shares {
+			b := &blocks[share.block]
+			b.Done = b.Done && p.done
+			b.Earlier += uint64(share.ofPart * float64(p.earlier))
+		}
+	}
+}
+
+// skipped returns the number of blocks that earlier runs have completely imported.
+func (r *ImportReport) skipped() (n int) {
+	for _, b := range r.Blocks {
+		if b.Done && b.MinTime <= b.MaxTime { // the others are outside the range
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,77 @@
+package interchange
+
+import (
+	"context"
+
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+)
+
+// seriesWriter splits the series of one part into requests.
+type seriesWriter struct {
+	out     *outbox
+	batch   *batch
+	tenant  string // empty for the endpoint's
+	deltas  bool   // the source has deltas
+	samples int    // approximate number per batch
+	// position is the position after the last series that is complete in the batch or
+	// before.
+	position uint64
+	// within reports that the batch continues a series of an earlier one.
+	within bool
+
+	iterator chunkenc.Iterator // reused for each chunk
+}
+
+// write adds the samples of a series in a closed range. sent reports whether there were any.
+func (w *seriesWriter) write(ctx context.Context, s *blockmerge.Series, mint, maxt int64) (sent bool, err error) {
+	w.batch.begin(s.Labels)
+	for _, run := range s.Runs {
+		w.iterator = run.Iterator(w.iterator)
+		some, err := w.writeSamples(ctx, w.iterator, mint, maxt)
+		if sent = sent || some; err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
+
+// writeSamples is write for a part of the batch's current series.
+func (w *seriesWriter) writeSamples(ctx context.Context, it chunkenc.Iterator, mint, maxt int64) (sent bool, err error) {
+	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+		if t := it.AtT(); t < mint || t > maxt {
+			continue
+		}
+		if err := w.batch.add(it, kind); err != nil {
+			return sent, err
+		}
+		sent = true
+		// If possible, end a batch at the end of a series: a batch that continues a
+		// series has to wait.
+		if w.batch.full(2 * w.samples) {
+			if err := w.flush(ctx); err != nil {
+				return sent, err
+			}
+			w.within = true
+		}
+	}
+	return sent, it.Err()
+}
+
+// endSeries records that the series at a position is complete.
+func (w *seriesWriter) endSeries(ctx context.Context, position uint64) error {
+	w.position = position
+	if w.batch.full(w.samples) {
+		return w.flush(ctx)
+	}
+	return nil
+}
+
+// flush passes the batch to the outbox, even if it only has a position.
+func (w *seriesWriter) flush(ctx context.Context) error {
+	b := w.batch
+	r := request{counts: b.counts, tenant: w.tenant, extras: b.extras, starts: b.starts, deltas: w.deltas, position: w.position, continues: w.within}
+	r.body, w.within = b.encode(), false
+	return w.out.post(ctx, r)
+}
