@@ -116,7 +116,7 @@ func TestWrongArgumentsOfAToolHaveACodeOfTheirOwn(t *testing.T) {
 		"a label without a value":         {[]string{"import", "--add-label=cluster", "x"}, `--add-label="cluster": want NAME=VALUE`, exitUsage},
 		"a metric's name for all series":  {[]string{"import", "--add-label=__name__=up", "x"}, "want NAME=VALUE", exitUsage},
 		"a label with two values":         {[]string{"import", "--add-label=a=1", "--add-label=a=2", "x"}, "the label a is given twice", exitUsage},
-		"counters among raw samples":      {[]string{"import", "--counters=up", "x"}, "--counters needs --downsampled", exitUsage},
+		"counters among raw samples":      {[]string{"import", "--counters=up", "x"}, "need --downsampled", exitUsage},
 		"a replacement without an admin":  {[]string{"import", "--replace", "x"}, "--admin-url", exitUsage},
 		"a bad time":                      {[]string{"import", "--from=20.11.2026", "x"}, `"20.11.2026" is`, exitUsage},
 		"a path that is not there":        {[]string{"import", "--state=", t.TempDir() + "/x"}, "no such file", exitFailed},

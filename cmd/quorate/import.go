@@ -87,7 +87,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 		return usageError{err}
 	}
 	stored, err := c.stored(c.SourceTenant)
-	if err = errors.Join(err, c.checkArchive(), c.checkCounters()); err != nil {
+	if err = errors.Join(err, c.checkArchive(), c.checkTypes()); err != nil {
 		return usageError{err}
 	}
 	if !c.DryRun && stored == (interchange.StoredConfig{}) {
@@ -97,7 +97,7 @@ func (c *importCommand) run(ctx context.Context, p process) error {
 	}
 	cfg := interchange.ImportConfig{
 		Stored: stored, External: external, Replace: c.Replace, Admin: admin, Buckets: buckets, Check: !c.NoCheck,
-		Blocks:   interchange.BlocksConfig{Downsampled: c.Downsampled, Counters: c.Counters, TenantLabel: c.TenantLabel, ScratchDir: c.ScratchDir},
+		Blocks:   interchange.BlocksConfig{Downsampled: c.Downsampled, Counters: c.Counters, Gauges: c.Gauges, TenantLabel: c.TenantLabel, ScratchDir: c.ScratchDir},
 		Planned:  func(plan *interchange.BlockPlan) { c.showPlan(screen, p.stdout, plan) },
 		Endpoint: server, Paths: paths, Servers: servers, Selection: interchange.Selection{From: timeOf(c.From), To: timeOf(c.To), Match: c.Match},
 		BatchSamples: c.BatchSamples, Concurrency: c.Concurrency, StateFile: c.State, DryRun: c.DryRun,

@@ -20,12 +20,13 @@ type blockFlags struct {
 	TenantLabel    string   `name:"tenant-label" placeholder:"NAME" help:"The external label that names the tenant of a block, such as tenant_id of Thanos Receive. It is left out, and each tenant goes to its own name."`
 	Downsampled    bool     `name:"downsampled" help:"Where Thanos has no raw blocks, import its downsampled points: the increases of counters, and the means of other series."`
 	Counters       []string `name:"counters" sep:"none" placeholder:"SELECTOR" help:"With --downsampled, these series are counters, beside those whose names end with _total, _count, _sum or _bucket. May be given several times."`
+	Gauges         []string `name:"gauges" sep:"none" placeholder:"SELECTOR" help:"With --downsampled, these series are gauges, whatever their names. May be given several times."`
 	ScratchDir     string   `name:"scratch-dir" placeholder:"DIR" help:"Where the blocks of a bucket are kept while their days are sent (default: beside the state file). The plan says how much space they need."`
 }
 
-func (f *blockFlags) checkCounters() error {
-	if len(f.Counters) > 0 && !f.Downsampled {
-		return errors.New("--counters needs --downsampled: raw samples are imported as they are")
+func (f *blockFlags) checkTypes() error {
+	if len(f.Counters)+len(f.Gauges) > 0 && !f.Downsampled {
+		return errors.New("--counters and --gauges need --downsampled: raw samples are imported as they are")
 	}
 	return nil
 }

@@ -30,6 +30,9 @@ func (c *importCommand) showPlan(progress, result io.Writer, plan *interchange.B
 	if name := likelyReplicaLabel(plan.Sources); name != "" {
 		fmt.Fprintf(&text, "note: blocks differ in the label %[1]s, so each replica gets series of its own; --replica-label=%[1]s joins them\n", name)
 	}
+	if slices.ContainsFunc(plan.Sources, func(s *blockmerge.Source) bool { return s.Labels.Has(interchange.ReceiveTenantLabel) }) {
+		fmt.Fprintf(&text, "note: the series get the label %[1]s; --tenant-label=%[1]s gives them to those tenants instead\n", interchange.ReceiveTenantLabel)
+	}
 	if plan.ScratchBytes > 0 {
 		fmt.Fprintf(&text, "plan: the copies of blocks need at least %s in %s\n", sizetext.Round(uint64(plan.ScratchBytes)), plan.ScratchDir)
 	}
@@ -37,6 +40,13 @@ func (c *importCommand) showPlan(progress, result io.Writer, plan *interchange.B
 		progress = result
 	}
 	_, _ = io.WriteString(progress, text.String()) // the next line of the result reports an error
+}
+
+func nameOf(s *blockmerge.Source) string {
+	if s.Tenant != "" {
+		return fmt.Sprintf("%s of tenant %q", s.Labels, s.Tenant)
+	}
+	return s.Labels.String()
 }
 
 func describeSource(text *strings.Builder, s *blockmerge.Source, allHoles bool) {
@@ -51,14 +61,7 @@ func describeSource(text *strings.Builder, s *blockmerge.Source, allHoles bool) 
 			blocks, bytes, samples = blocks+1, bytes+uint64(b.Bytes()), samples+b.Samples
 		}
 	}
-	name := s.Labels.String()
-	if s.Labels.IsEmpty() {
-		name = "no external labels"
-	}
-	if s.Tenant != "" {
-		name = fmt.Sprintf("tenant %q, %s", s.Tenant, name)
-	}
-	fmt.Fprintf(text, "plan: %s: %s, %s, %s, about %d samples\n", name, coverage.Span, counttext.Of(blocks, "block", "blocks"), sizetext.Round(bytes), samples)
+	fmt.Fprintf(text, "plan: %s: %s, %s, %s, about %d samples\n", nameOf(s), coverage.Span, counttext.Of(blocks, "block", "blocks"), sizetext.Round(bytes), samples)
 	if len(coverage.Replicas) > 0 {
 		fmt.Fprintf(text, "  replicas: %s\n", strings.Join(coverage.Replicas, ", "))
 	}
@@ -66,6 +69,9 @@ func describeSource(text *strings.Builder, s *blockmerge.Source, allHoles bool) 
 		for _, span := range coverage.Downsampled[every] {
 			fmt.Fprintf(text, "  a point every %s: %s\n", model.Duration(every), span)
 		}
+	}
+	for _, span := range coverage.Sharded {
+		fmt.Fprintf(text, "  only some of the compactor's shards: %s; the others are empty, or lost\n", span)
 	}
 	for n, hole := range coverage.Holes {
 		if n == holesListed && !allHoles {
@@ -84,7 +90,9 @@ func describeLeftOut(text *strings.Builder, plan *blockmerge.Plan, all bool) {
 		switch {
 		case l.Missed:
 			fmt.Fprintf(text, "missing: %s\n", l)
-		case all || l.IsDamaged():
+		case l.IsDamaged():
+			fmt.Fprintf(text, "not needed: %s\n", l)
+		case all:
 			fmt.Fprintf(text, "not needed: %s\n", l.Name)
 		default:
 			harmless++
@@ -93,11 +101,15 @@ func describeLeftOut(text *strings.Builder, plan *blockmerge.Plan, all bool) {
 	if harmless > 0 {
 		fmt.Fprintf(text, "not needed: %s, since other blocks have all their selected samples\n", counttext.Of(harmless, "block", "blocks"))
 	}
+	describeUnselected(text, plan)
+}
+
+func describeUnselected(text *strings.Builder, plan *blockmerge.Plan) {
 	if plan.Unselected > 0 {
 		fmt.Fprintf(text, "left out: %s whose external labels do not agree with --match\n", counttext.Of(plan.Unselected, "block", "blocks"))
 	}
-	if len(plan.Tenants) > 0 {
-		fmt.Fprintf(text, "left out: the tenants %q\n", plan.Tenants)
+	if len(plan.OtherTenants) > 0 {
+		fmt.Fprintf(text, "left out: the tenants %q\n", plan.OtherTenants)
 	}
 }
 
@@ -115,9 +127,23 @@ func likelyReplicaLabel(sources []*blockmerge.Source) (name string) {
 	return name
 }
 
+// describeHoles reminds of the plan's holes, which may have been printed days ago.
+func describeHoles(text *strings.Builder, plan *blockmerge.Plan) {
+	for _, s := range plan.Sources {
+		coverage, _ := s.Coverage()
+		if holes := slices.Concat(coverage.Holes, coverage.Sharded); len(holes) > 0 {
+			fmt.Fprintf(text, "holes: %s lacks blocks in %s, such as %s\n", nameOf(s), counttext.Of(len(holes), "period", "periods"), holes[0])
+		}
+	}
+}
+
 // printCheck prints what an import has left out on purpose, and what it has read back.
 func printCheck(w io.Writer, report interchange.ImportReport) error {
 	var text strings.Builder
+	if report.Plan != nil {
+		describeHoles(&text, report.Plan)
+		describeUnselected(&text, report.Plan)
+	}
 	if report.Duplicates > 0 {
 		fmt.Fprintf(&text, "left out: %s of other replicas or overlapping blocks\n", counttext.Of(report.Duplicates, "sample", "samples"))
 	}
@@ -126,7 +152,7 @@ func printCheck(w io.Writer, report interchange.ImportReport) error {
 		fmt.Fprintf(&text, "differs: %s\n", line)
 	}
 	if check.Days > 0 {
-		fmt.Fprintf(&text, "check: %d of %d series that were read back from %s agree with the source, in %d samples\n",
+		fmt.Fprintf(&text, "check: %d of %d series that were read back from %s agree with what was sent, in %d samples\n",
 			check.Series, check.Series+check.Rewritten+check.Different, counttext.Of(check.Days, "day", "days"), check.Samples)
 	}
 	if check.Crowded > 0 {

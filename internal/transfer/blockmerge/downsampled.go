@@ -30,10 +30,22 @@ func hasCounterName(series labels.Labels) bool {
 type metricKind int
 
 const (
-	probablyGauge metricKind = iota
+	gauge metricKind = iota
 	probablyCounter
 	certainlyCounter
 )
+
+func (o *Options) kindOf(n *naming, own labels.Labels) metricKind {
+	switch {
+	case len(o.Gauges) > 0 && n.selects(o.Gauges, own):
+		return gauge
+	case len(o.Counters) > 0 && n.selects(o.Counters, own):
+		return certainlyCounter
+	case hasCounterName(own):
+		return probablyCounter
+	}
+	return gauge
+}
 
 // aggregates are the points of a downsampled chunk (see tsdbblock.Aggregates).
 type aggregates struct{ count, sum, min, max, counter []sample }
@@ -100,23 +112,26 @@ func (a *aggregates) counterPoints() (points []sample, last float64) {
 	return points, a.counter[end].v
 }
 
-// isGauge reports whether a series cannot be a counter: it is negative, or falls in most intervals. A fall
+// isGauge reports whether a series is no counter: it is negative, falls in most intervals, or never falls far. A fall
 // adds the whole value to the counter, which then rises by more than the series has moved.
 func (a *aggregates) isGauge() bool {
 	if slices.ContainsFunc(a.min, func(s sample) bool { return s.v < 0 }) {
 		return true
 	}
 	const fewestFalls = 4
-	points, _ := a.counterPoints()
-	falls := 0
+	points, last := a.counterPoints()
+	falls, fallsFar := 0, 2*a.min[0].v <= a.max[0].v
 	for back := 1; back < min(len(points), len(a.min)); back++ {
 		n, p := len(a.min)-back, len(points)-back
-		moved := max(a.max[n].v, a.max[n-1].v) - min(a.min[n].v, a.min[n-1].v)
+		peak := max(a.max[n].v, a.max[n-1].v)
+		moved := peak - min(a.min[n].v, a.min[n-1].v)
+		fallsFar = fallsFar || 2*a.min[n].v <= peak
 		if points[p].v-points[p-1].v > moved+rounding*points[p].v {
 			falls++
 		}
 	}
-	return falls >= fewestFalls && 2*falls > len(a.min)
+	hasFallen := points[len(points)-1].v > last*(1+2*rounding)
+	return falls >= fewestFalls && 2*falls > len(a.min) || hasFallen && !fallsFar
 }
 
 // appendCounter appends samples that have the increases of Thanos' counter. That counter hides its resets, and

@@ -106,7 +106,7 @@ func TestADownsampledGaugeBecomesItsMean(t *testing.T) {
 	for n := range raw {
 		raw[n].V = float64(100 + n%5)
 	}
-	for _, kind := range []metricKind{probablyGauge, probablyCounter} {
+	for _, kind := range []metricKind{gauge, probablyCounter} {
 		got := upsample(t, raw, 5*minute, kind)
 		require.Len(t, got, 12)
 		require.Equal(t, sample{t: midnight + 5*minute - 1, v: 102}, got[0])
@@ -118,13 +118,21 @@ func TestADownsampledGaugeBecomesItsMean(t *testing.T) {
 func TestAGaugeWithACountersNameThatRarelyFallsKeepsItsValues(t *testing.T) {
 	raw := scrapes(midnight, midnight+30*minute)
 	for n := range raw {
-		raw[n].V = []float64{10, 9, 8}[n/10]
+		raw[n].V = []float64{10, 4, 3}[n/10]
 	}
 	var values []float64
 	for _, s := range upsample(t, raw, 5*minute, probablyCounter) {
 		values = append(values, s.v)
 	}
-	require.Equal(t, []float64{10, 10, 10, 9, 9, 8, 8}, values)
+	require.Equal(t, []float64{10, 10, 10, 4, 4, 3, 3}, values)
+
+	for n := range raw {
+		raw[n].V = 10
+	}
+	raw[7].V, raw[22].V = 9, 9
+	for _, s := range upsample(t, raw, 5*minute, probablyCounter) {
+		require.InDelta(t, 10, s.v, 0.21, "a dip is no reset")
+	}
 }
 
 func TestADownsampledHistogramThatWasResetEndsBelowItsRawValue(t *testing.T) {

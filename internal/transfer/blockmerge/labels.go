@@ -1,6 +1,7 @@
 package blockmerge
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,8 +53,6 @@ func (o *Options) naming(b *tsdbblock.Block) *naming {
 		case name == o.TenantLabel:
 		case name == "__replica__" || slices.Contains(e.Replica, name):
 			replica[name] = value
-		case name == "__org_id__": // different tenants may have the same series
-			n.omitted[name] = value
 		case isInternal(name):
 		case e.Only != nil && !slices.Contains(e.Only, name):
 			n.omitted[name] = value
@@ -68,14 +67,33 @@ func (o *Options) naming(b *tsdbblock.Block) *naming {
 	return n
 }
 
-// checkMerge returns an error if two blocks of a tenant differ in a label that is left out.
-func checkMerge(a, b *chosen) error {
-	for _, omitted := range []map[string]string{a.naming.omitted, b.naming.omitted} {
-		for _, name := range slices.Sorted(maps.Keys(omitted)) {
-			if one, other := a.naming.omitted[name], b.naming.omitted[name]; one != other {
-				return fmt.Errorf("blocks %s and %s would be merged, but differ in the external label %s (%q and %q): take it with --external-labels, name it with --replica-label if they are copies of the same series, or with --tenant-label if it names their tenants",
-					a.Name, b.Name, name, one, other)
-			}
+func (n *naming) mayHaveReplicas() bool { return !n.replica.IsEmpty() || len(n.ofSeries) > 0 }
+
+// checkMerge returns an error if the blocks of a tenant differ in a label that is left out.
+func (o *Options) checkMerge(blocks []*candidate) error {
+	const tenantID = "__org_id__" // which later versions of Mimir leave out
+	var ofTenant *candidate
+	for _, b := range blocks {
+		differing := slices.Concat(slices.Sorted(maps.Keys(blocks[0].naming.omitted)), slices.Sorted(maps.Keys(b.naming.omitted)))
+		if err := checkEqual(blocks[0], b, differing...); err != nil {
+			return err
+		}
+		if b.Labels()[tenantID] == "" || slices.Contains(o.External.Replica, tenantID) {
+			continue
+		}
+		ofTenant = cmp.Or(ofTenant, b)
+		if err := checkEqual(ofTenant, b, tenantID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkEqual(a, b *candidate, names ...string) error {
+	for _, name := range names {
+		if one, other := a.Labels()[name], b.Labels()[name]; one != other {
+			return fmt.Errorf("blocks %s and %s would be merged, but differ in the external label %s (%q and %q): take it with --external-labels, name it with --replica-label if they are copies of the same series, or with --tenant-label if it names their tenants",
+				a.Name, b.Name, name, one, other)
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 
 // piece is what one block has of one replica of a series.
 type piece struct {
-	block  *chosen
+	block  *candidate
 	number int // of the block in its part
 
 	series, replica labels.Labels
@@ -24,6 +24,7 @@ type piece struct {
 }
 
 // comparePieces orders the pieces of a series by preference: finer ones first, then by the replica's labels.
+// Equal ones are joined, and each later one fills the gaps.
 func comparePieces(a, b piece) int {
 	return cmp.Or(labels.Compare(a.series, b.series), cmp.Compare(a.block.Resolution(), b.block.Resolution()), labels.Compare(a.replica, b.replica))
 }
@@ -43,21 +44,15 @@ func (r *Reader) merge(pieces []piece) (Series, error) {
 	}
 	m.merged = m.merged[:0]
 	for len(pieces) > 0 {
-		// The pieces of a replica are its own samples, at whatever resolution, so none replaces another.
-		replica := pieces[0].replica
-		f := filler{samples: m.replica[:0], resolution: math.MaxInt64}
-		for n := range pieces {
-			if !labels.Equal(pieces[n].replica, replica) {
-				continue
-			}
+		first := pieces[0]
+		f := filler{samples: m.replica[:0], resolution: first.block.Resolution().Milliseconds(), isCounter: first.kind != gauge}
+		for ; len(pieces) > 0 && comparePieces(first, pieces[0]) == 0; pieces = pieces[1:] {
 			var err error
-			f.samples, err = pieces[n].appendSamples(f.samples)
-			if err := r.judge(pieces[n].number, err); err != nil {
+			f.samples, err = pieces[0].appendSamples(f.samples)
+			if err := r.judge(pieces[0].number, err); err != nil {
 				return s, err
 			}
-			f.resolution = min(f.resolution, pieces[n].block.Resolution().Milliseconds())
 		}
-		pieces = slices.DeleteFunc(pieces, func(p piece) bool { return labels.Equal(p.replica, replica) })
 		s.Duplicates += countIn(f.samples, r.part.Span)
 		f.samples = inOrder(f.samples)
 		m.add(&f)

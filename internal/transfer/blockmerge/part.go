@@ -23,7 +23,7 @@ type Part struct {
 
 	// margin (ms) is read on both sides too, because the choice of a replica depends on the neighbouring samples.
 	margin int64
-	blocks []*chosen
+	blocks []*candidate
 }
 
 // parts divides the selected times of the source.
@@ -40,26 +40,34 @@ func (s *Source) parts() (parts []*Part) {
 		}
 	}
 	for _, span := range days {
-		whole := s.part(span, s.blocks)
-		if len(whole.blocks) <= mostBlocks {
-			parts = append(parts, whole)
-			continue
-		}
-		for start := DayOf(span.Min); start <= span.Max; start += shortPart {
-			short := span.Within(Span{start, start + shortPart - 1})
-			if slices.ContainsFunc(whole.blocks, func(b *chosen) bool { return b.overlaps(short) }) {
-				parts = append(parts, s.part(short, whole.blocks))
-			}
-		}
+		parts = append(parts, s.part(span, s.blocks).divided()...)
 	}
 	return parts
 }
 
-func (s *Source) part(span Span, among []*chosen) *Part {
+// divided returns short parts for a day of many blocks, if each has at most half of them.
+func (p *Part) divided() (parts []*Part) {
+	if len(p.blocks) <= mostBlocks {
+		return []*Part{p}
+	}
+	for start := DayOf(p.Span.Min); start <= p.Span.Max; start += shortPart {
+		span := p.Span.Within(Span{start, start + shortPart - 1})
+		if !slices.ContainsFunc(p.blocks, func(b *candidate) bool { return b.overlaps(span) }) {
+			continue
+		}
+		short := p.Source.part(span, p.blocks)
+		if 2*len(short.blocks) > len(p.blocks) {
+			return []*Part{p}
+		}
+		parts = append(parts, short)
+	}
+	return parts
+}
+
+func (s *Source) part(span Span, among []*candidate) *Part {
 	p := &Part{Source: s, Span: span}
 	for _, b := range among {
-		hasReplicas := !b.naming.replica.IsEmpty() || len(b.naming.ofSeries) > 0
-		if hasReplicas && b.overlaps(span) {
+		if b.naming.mayHaveReplicas() && b.overlaps(span) {
 			p.margin = max(p.margin, marginFor(b.Resolution()))
 		}
 	}
@@ -71,7 +79,7 @@ func (s *Source) part(span Span, among []*chosen) *Part {
 	return p
 }
 
-func (b *chosen) overlaps(span Span) bool {
+func (b *candidate) overlaps(span Span) bool {
 	return slices.ContainsFunc(b.spans, func(s Span) bool { return !s.Within(span).IsEmpty() })
 }
 
@@ -99,7 +107,7 @@ func (p *Part) Content() string {
 	for _, b := range p.blocks {
 		fmt.Fprintf(&text, "\n%s %v %s %q", b.Meta.ULID, b.spans, b.naming.replica, b.naming.ofSeries)
 		if b.Resolution() > 0 {
-			fmt.Fprint(&text, p.Source.options.Counters)
+			fmt.Fprint(&text, p.Source.options.Gauges, p.Source.options.Counters)
 		}
 	}
 	return text.String()

@@ -19,10 +19,10 @@ type Options struct {
 	Span      Span
 	Selectors [][]*labels.Matcher
 	External  ExternalLabels
-	// Downsampled takes the times without raw blocks from downsampled ones. There, the series that match
-	// Counters are counters, whatever their names.
-	Downsampled bool
-	Counters    [][]*labels.Matcher
+	// Downsampled takes the times without raw blocks from downsampled ones. There, the floats that match
+	// Gauges or Counters have that type, whatever their names.
+	Downsampled      bool
+	Gauges, Counters [][]*labels.Matcher
 	// TenantLabel is the external label that names a block's tenant. Without it, the block's folder does.
 	TenantLabel string
 	// FromTenant, unless empty, is the only tenant that is read. ToTenant, unless empty, gets all samples.
@@ -35,9 +35,9 @@ type Plan struct {
 	// Parts are in the order of their days.
 	Parts   []*Part
 	LeftOut []LeftOut
-	// Unselected counts the blocks that the selectors exclude. Tenants are those that are left out.
-	Unselected int
-	Tenants    []string
+	// Unselected counts the blocks that the selectors exclude. OtherTenants are left out.
+	Unselected   int
+	OtherTenants []string
 }
 
 // NewPlan plans the import of blocks.
@@ -65,16 +65,16 @@ func NewPlan(ctx context.Context, blocks []*tsdbblock.Block, o *Options) (*Plan,
 }
 
 // byTenant returns the blocks of the tenants that are read, each once. Those of no tenant have the empty name.
-func (p *Plan) byTenant(blocks []*tsdbblock.Block, o *Options) (map[string][]*chosen, error) {
-	byTenant, others, seen := map[string][]*chosen{}, map[string]bool{}, map[string]bool{}
+func (p *Plan) byTenant(blocks []*tsdbblock.Block, o *Options) (map[string][]*candidate, error) {
+	byTenant, others, seen := map[string][]*candidate{}, map[string]bool{}, map[string]bool{}
 	for _, b := range blocks {
-		c, tenant := &chosen{Block: b, naming: o.naming(b), series: b.Meta.Stats.NumSeries}, b.Tenant
-		named := tenant != ""
+		c, tenant := &candidate{Block: b, naming: o.naming(b), shard: b.Shard(), series: b.Meta.Stats.NumSeries}, b.Tenant
+		named := tenant != "" && !b.Nested
 		if o.TenantLabel != "" && b.HasMeta {
 			tenant, named = b.Labels()[o.TenantLabel], true
 		}
 		// Of two copies of a block, a usable one is not hidden by the other.
-		key := fmt.Sprint(tenant, b.Meta.ULID, c.writer(), o.unusable(b))
+		key := fmt.Sprint(tenant, b.Meta.ULID, b.Labels(), o.unusable(b))
 		switch {
 		case named && o.FromTenant != "" && tenant != o.FromTenant:
 			others[cmp.Or(tenant, "(none)")] = true
@@ -85,16 +85,16 @@ func (p *Plan) byTenant(blocks []*tsdbblock.Block, o *Options) (map[string][]*ch
 			byTenant[tenant] = append(byTenant[tenant], c)
 		}
 	}
-	p.Tenants = slices.Sorted(maps.Keys(others))
+	p.OtherTenants = slices.Sorted(maps.Keys(others))
 	if len(byTenant) == 0 && len(others) > 0 {
-		return nil, fmt.Errorf("no blocks are selected, since all are of the tenants %q: --source-tenant says which of them goes to --tenant", p.Tenants)
+		return nil, fmt.Errorf("no blocks are selected, since all are of the tenants %q: --source-tenant says which of them goes to --tenant", p.OtherTenants)
 	}
 	return byTenant, nil
 }
 
 // selected returns the blocks that may have selected series. It counts the series of those in directories.
 // A bucket's block is judged by its external labels, so that it need not be downloaded.
-func (p *Plan) selected(ctx context.Context, blocks []*chosen, o *Options) (some []*chosen, _ error) {
+func (p *Plan) selected(ctx context.Context, blocks []*candidate, o *Options) (some []*candidate, _ error) {
 	if len(o.Selectors) == 0 {
 		return blocks, nil
 	}
@@ -131,16 +131,13 @@ func countSelected(ctx context.Context, dir string, n *naming, selectors [][]*la
 }
 
 // addSources groups the blocks of a tenant by the labels that their series get.
-func (p *Plan) addSources(tenant string, blocks []*chosen, o *Options) error {
+func (p *Plan) addSources(tenant string, blocks []*candidate, o *Options) error {
 	byLabels := map[string]*Source{}
-	var first *chosen
+	selectsNothing := func(b *candidate) bool { return len(o.Selectors) > 0 && b.series == 0 }
+	if err := o.checkMerge(slices.DeleteFunc(slices.Clone(blocks), selectsNothing)); err != nil {
+		return err
+	}
 	for _, b := range blocks {
-		if hasSeries := len(o.Selectors) == 0 || b.series > 0; hasSeries {
-			first = cmp.Or(first, b)
-			if err := checkMerge(first, b); err != nil {
-				return err
-			}
-		}
 		key := b.naming.added.String()
 		if byLabels[key] == nil {
 			byLabels[key] = &Source{Tenant: tenant, Labels: b.naming.added, options: o}
@@ -160,7 +157,7 @@ func (p *Plan) Missed() []LeftOut {
 
 // IsDamaged reports whether the block is left out because of its damage.
 func (l LeftOut) IsDamaged() bool {
-	return l.Damage != nil && l.Reason != reasonMarked && l.Reason != reasonDownsampled
+	return l.Damage != nil && !slices.Contains([]string{reasonNested, reasonMarked, reasonDownsampled}, l.Reason)
 }
 
 // String names the block, its time and the reason.

@@ -2,6 +2,8 @@ package blockmerge
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -157,4 +159,47 @@ func BenchmarkPair(b *testing.B) {
 		require.NoError(b, r.Close())
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/(2*series*1440), "ns/sample")
+}
+
+func TestADownsampledBlockGivesWayOnlyToItsOwnRawSamples(t *testing.T) {
+	dir, external, points := t.TempDir(), map[string]string{"cluster": "eu"}, scrapes(midnight, midnight+4*hour)
+	raw := block(external, testblocks.Floats(points, "__name__", "a")).Write(t, dir)
+	testblocks.Block{External: external, Resolution: 5 * minute, Sources: []string{raw}, Series: []testblocks.Series{downsample(points, 5*minute, "__name__", "a")}}.Write(t, dir)
+	block(external, testblocks.Floats(points[:180], "__name__", "backfilled")).Write(t, dir)
+	require.NoError(t, os.Remove(filepath.Join(raw, "index")))
+	plan := planOf(t, dir, Options{Downsampled: true})
+	require.Len(t, plan.Missed(), 1, "means do not make up for a damaged raw block")
+	require.Len(t, readPlan(t, plan)[`{__name__="a", cluster="eu"}`], 48)
+}
+
+func TestRawSamplesOfOneReplicaWinOverThePointsOfAnother(t *testing.T) {
+	dir, of := t.TempDir(), func(replica string) map[string]string { return map[string]string{"replica": replica} }
+	evening := slices.Concat(scrapes(midnight-4*hour, midnight-170*minute), scrapes(midnight-2*hour, midnight))
+	testblocks.Block{External: of("0"), Resolution: hour, Series: []testblocks.Series{downsample(evening, hour, "__name__", "a_total")}}.Write(t, dir)
+	block(of("0"), testblocks.Floats(scrapes(midnight, midnight+4*hour), "__name__", "a_total")).Write(t, dir)
+	block(of("1"), testblocks.Floats(scrapes(midnight-4*hour+second, midnight+4*hour), "__name__", "a_total")).Write(t, dir)
+	got := readPlan(t, planOf(t, dir, Options{Downsampled: true, External: ExternalLabels{Replica: []string{"replica"}}}))[`{__name__="a_total"}`]
+	_, resets := increaseOf(asSamples(got))
+	require.Zero(t, resets)
+	require.Len(t, got, 480)
+}
+
+func TestAShardWithoutItsSiblingsIsNamed(t *testing.T) {
+	dir, points := t.TempDir(), scrapes(midnight, midnight+hour)
+	for _, c := range []struct {
+		external map[string]string
+		sharded  int
+	}{{map[string]string{"__compactor_shard_id__": "1_of_2", "__org_id__": "pear"}, 1}, {map[string]string{"__compactor_shard_id__": "2_of_2"}, 0}} {
+		testblocks.Block{External: c.external, Sources: []string{"01ARZ3NDEKTSV4RRFFQ69G5FAV"}, Series: []testblocks.Series{testblocks.Floats(points, "__name__", "a")}}.Write(t, dir)
+		coverage, _ := planOf(t, dir, Options{}).Sources[0].Coverage()
+		require.Len(t, coverage.Sharded, c.sharded)
+	}
+}
+
+func TestADayThatHasBecomeCoarserAddsNothing(t *testing.T) {
+	day := []Span{{midnight, midnight + Day - 1}}
+	raw, coarse := []Input{{Spans: day}}, []Input{{Resolution: time.Hour, Spans: day}}
+	require.Equal(t, Change{Mixes: true}, Compare(raw, coarse))
+	require.Equal(t, Change{Mixes: true, Adds: true}, Compare(coarse, raw))
+	require.Equal(t, Change{Adds: true}, Compare([]Input{{Spans: []Span{{midnight, midnight + hour}}}}, raw))
 }

@@ -209,10 +209,8 @@ func (r *Reader) readPiece(n int, offset int64) (p piece, err error) {
 		return p, err
 	}
 	p = piece{block: b, number: n, series: b.naming.rename(e.Labels, r.builder), replica: b.naming.replicaOf(e.Labels, r.builder)}
-	if counters := r.part.Source.options.Counters; len(counters) > 0 && b.naming.selects(counters, e.Labels) {
-		p.kind = certainlyCounter
-	} else if b.Resolution() > 0 && hasCounterName(e.Labels) {
-		p.kind = probablyCounter
+	if b.Resolution() > 0 {
+		p.kind = r.part.Source.options.kindOf(b.naming, e.Labels)
 	}
 	if p.deleted, err = reader.Deleted(&e); err != nil {
 		return p, err

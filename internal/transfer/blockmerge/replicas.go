@@ -29,6 +29,8 @@ type filler struct {
 	samples []sample
 	// resolution (ms) is that of its downsampled blocks, or 0.
 	resolution int64
+	// isCounter matters only for downsampled blocks.
+	isCounter bool
 }
 
 // gap is the time between two neighbouring samples that are no staleness markers. Either may be nil.
@@ -124,6 +126,10 @@ func (f *filler) mayPrecede(g *gap, n int) bool {
 	s := &f.samples[n]
 	if g.after == nil || s.isStale() || f.isCopy(g.end, g.after) {
 		return !s.isStale()
+	}
+	if f.resolution > 0 { // a point has a value from before its time, so it needs no distance from later samples
+		falls := g.after.v < s.v && (f.isCounter || s.fh != nil)
+		return !falls || g.after.t-s.t >= clockSkew
 	}
 	interval := f.interval(n)
 	overlapped := g.end < len(f.samples) && f.samples[g.end].t-s.t <= 2*safeDistance(interval)

@@ -20,7 +20,7 @@ type Source struct {
 	Labels labels.Labels
 
 	options *Options
-	blocks  []*chosen // by time
+	blocks  []*candidate // by time
 }
 
 // Use is what an import reads of a block.
@@ -45,7 +45,7 @@ func (s *Source) Blocks() (uses []Use) {
 }
 
 // samplesIn estimates the selected samples that are read from the block in a span.
-func (b *chosen) samplesIn(within Span) uint64 {
+func (b *candidate) samplesIn(within Span) uint64 {
 	var share float64
 	for _, s := range b.spans {
 		share += spanOf(b.Block).Share(s.Within(within))
@@ -57,7 +57,7 @@ func (b *chosen) samplesIn(within Span) uint64 {
 }
 
 // spans returns the selected times of the blocks for which take returns true.
-func (s *Source) spans(bridge time.Duration, take func(*chosen) bool) []Span {
+func (s *Source) spans(bridge time.Duration, take func(*candidate) bool) []Span {
 	var all []Span
 	for _, b := range s.blocks {
 		for _, span := range b.spans {
@@ -69,7 +69,7 @@ func (s *Source) spans(bridge time.Duration, take func(*chosen) bool) []Span {
 	return joinSpans(all, bridge.Milliseconds())
 }
 
-func everyBlock(*chosen) bool { return true }
+func everyBlock(*candidate) bool { return true }
 
 // Coverage says for which of the selected times a source has blocks.
 type Coverage struct {
@@ -78,6 +78,8 @@ type Coverage struct {
 	Holes []Span
 	// Downsampled has the times that are read from downsampled blocks, by their resolution.
 	Downsampled map[time.Duration][]Span
+	// Sharded has the times of a compactor's shards whose siblings are absent. These are empty, or lost.
+	Sharded []Span
 	// Replicas are the replica labels of the blocks.
 	Replicas []string
 }
@@ -90,11 +92,15 @@ func (s *Source) Coverage() (c Coverage, some bool) {
 	}
 	c.Span = Span{covered[0].Min, covered[len(covered)-1].Max}
 	c.Holes = c.Span.without(covered)
+	have := originsOf(s.blocks)
+	c.Sharded = s.spans(0, func(b *candidate) bool {
+		return b.shard.Of > 1 && !have.has(b.Origins()[0], tsdbblock.Shard{Of: 1}, b.Resolution())
+	})
 	c.Downsampled = map[time.Duration][]Span{}
 	replicas := map[string]bool{}
 	for _, b := range s.blocks {
 		if every := b.Resolution(); every > 0 && c.Downsampled[every] == nil {
-			c.Downsampled[every] = s.spans(shortestHole, func(other *chosen) bool { return other.Resolution() == every })
+			c.Downsampled[every] = s.spans(shortestHole, func(other *candidate) bool { return other.Resolution() == every })
 		}
 		if !b.naming.replica.IsEmpty() {
 			replicas[b.naming.replica.String()] = true

@@ -59,7 +59,7 @@ func TestTheCheckFindsWhatTheServerDoesNotHave(t *testing.T) {
 		cfg := ImportConfig{Endpoint: r.endpoint(), Paths: []string{source}, Check: true, StateFile: filepath.Join(t.TempDir(), "state")}
 		for range 2 {
 			report, err := Import(t.Context(), cfg)
-			require.ErrorContains(t, err, "1 series that differ")
+			require.ErrorContains(t, err, "1 series that the server does not have")
 			require.Len(t, report.Check.Differences, 1)
 			require.Contains(t, report.Check.Differences[0], `{__name__="up"} from 2024-10-04T12:00:00`)
 			require.Contains(t, report.Check.Differences[0], says)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -89,10 +90,10 @@ type Bucket struct {
 
 // BlocksConfig says how blocks are imported.
 type BlocksConfig struct {
-	// Downsampled takes the times without raw blocks from Thanos' downsampled ones. There, the series that
-	// match one of the selectors Counters are counters, whatever their names.
-	Downsampled bool
-	Counters    []string
+	// Downsampled takes the times without raw blocks from Thanos' downsampled ones. There, the floats that
+	// match one of the selectors Gauges or Counters have that type, whatever their names.
+	Downsampled      bool
+	Gauges, Counters []string
 	// TenantLabel is the external label that names a block's tenant. Without it, the block's folder does.
 	// If blocks have tenants, each goes to its own name, unless Stored.TenantName or Endpoint.Tenant selects one.
 	TenantLabel string
@@ -134,6 +135,6 @@ func (c *ImportConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("batch of %d samples, concurrency of %d, patience of %s: must not be negative", c.BatchSamples, c.Concurrency, c.Patience))
 	}
 	_, selection := c.Selection.parse()
-	_, counters := parseSelectors(c.Blocks.Counters)
-	return errors.Join(append(errs, selection, counters)...)
+	_, types := parseSelectors(slices.Concat(c.Blocks.Gauges, c.Blocks.Counters))
+	return errors.Join(append(errs, selection, types)...)
 }

@@ -349,8 +349,8 @@ func TestImportPassesOverRefusalsIfToldSo(t *testing.T) {
 	if report.Refused != uint64(refused) || report.Samples != uint64(want.samples()) || len(report.Refusals) != refusalsListed {
 		t.Errorf("%d refused, %d written, %d listed; want %d, %d, %d", report.Refused, report.Samples, len(report.Refusals), refused, want.samples(), refusalsListed)
 	}
-	if again := importAll(t, cfg); again.Requests != 0 {
-		t.Error("what was refused is sent again")
+	if again := importAll(t, cfg); again.Requests != 0 || again.Refused != report.Refused {
+		t.Errorf("what was refused is sent again, or forgotten: %+v", again)
 	}
 }
 

@@ -28,8 +28,9 @@ type blockImport struct {
 	cfg     *ImportConfig
 	plan    *blockmerge.Plan
 	scratch scratch
-	// damage has the first error of each block that has turned out damaged while it was read.
-	damage  []error
+	// missed says what is left out beside the plan's blocks.
+	missed []error
+	// damaged are the blocks that have turned out so while they were read.
 	damaged []*tsdbblock.Block
 }
 
@@ -46,9 +47,15 @@ func (i *importer) addBlocks(ctx context.Context, dirs []string) (err error) {
 	if options.Counters, err = parseSelectors(cfg.Blocks.Counters); err != nil {
 		return err
 	}
+	if options.Gauges, err = parseSelectors(cfg.Blocks.Gauges); err != nil {
+		return err
+	}
 	blocks, err := listBlocks(ctx, cfg, dirs, options.FromTenant)
 	if err != nil {
 		return err
+	}
+	if cfg.Stored.TenantName != "" && cfg.Blocks.TenantLabel == "" && slices.ContainsFunc(blocks, isOfReceive) {
+		return fmt.Errorf("--source-tenant would select nothing: these blocks name their tenants in a label, so add --tenant-label=%s", ReceiveTenantLabel)
 	}
 	plan, err := blockmerge.NewPlan(ctx, blocks, options)
 	if err != nil {
@@ -58,11 +65,19 @@ func (i *importer) addBlocks(ctx context.Context, dirs []string) (err error) {
 	if missed := i.blocks.incomplete(); missed != nil && cfg.Replace { // it might delete the server's copy of those samples
 		return fmt.Errorf("nothing is replaced, because %w", missed)
 	}
+	i.report.Plan = plan
 	numbers, exports := i.reportBlocks(plan), deltaExports{}
 	for _, merged := range plan.Parts {
 		i.parts = append(i.parts, i.blocks.newPart(merged, numbers, slices.ContainsFunc(merged.Blocks(), exports.has)))
 	}
 	return nil
+}
+
+// ReceiveTenantLabel is the external label in which Thanos Receive names a tenant by default.
+const ReceiveTenantLabel = "tenant_id"
+
+func isOfReceive(b *tsdbblock.Block) bool {
+	return b.Tenant == "" && b.Labels()[ReceiveTenantLabel] != ""
 }
 
 func listBlocks(ctx context.Context, cfg *ImportConfig, dirs []string, tenant string) (all []*tsdbblock.Block, _ error) {
@@ -125,7 +140,7 @@ func (b *blockImport) newPart(merged *blockmerge.Part, numbers map[*tsdbblock.Bl
 	if len(blocks) > 1 {
 		p.name += fmt.Sprintf(" and %d more", len(blocks)-1)
 	}
-	p.open = func(ctx context.Context) (source, error) { return b.open(ctx, merged, deltas) }
+	p.open = func(ctx context.Context) (source, error) { return b.open(ctx, p, deltas) }
 	return p
 }
 
@@ -138,11 +153,11 @@ func (b *blockImport) announce(parts []*part) error {
 	b.cfg.Planned(&BlockPlan{Plan: b.plan, ScratchBytes: b.scratch.blocks.Space(0), ScratchDir: b.scratch.parent()})
 	missed := b.incomplete()
 	switch {
-	case missed == nil:
 	case len(b.plan.Sources)+b.plan.Unselected == 0:
-		return fmt.Errorf("no block can be imported: %w", missed)
+		return errors.Join(errors.New("no block can be imported"), missed)
+	case missed == nil:
 	case b.cfg.DryRun:
-		b.cfg.Logger.Warn("the import will be incomplete, and end with the exit code 1", "blocks", len(b.plan.Missed()))
+		b.cfg.Logger.Warn("the import will be incomplete, and end with the exit code 1", "err", missed)
 	case !b.cfg.ContinueOnError && slices.ContainsFunc(b.plan.Missed(), blockmerge.LeftOut.IsDamaged):
 		return fmt.Errorf("nothing was sent, since blocks are damaged; --continue-on-error imports the others: %w", missed)
 	}
@@ -183,7 +198,7 @@ func (b *blockImport) incomplete() error {
 	if b == nil {
 		return nil
 	}
-	missed := slices.Clone(b.damage)
+	missed := slices.Clone(b.missed)
 	for _, l := range b.plan.Missed() {
 		missed = append(missed, errors.New(l.String()))
 	}
@@ -200,12 +215,12 @@ type blockSource struct {
 	skipped bool
 }
 
-func (b *blockImport) open(ctx context.Context, merged *blockmerge.Part, deltas bool) (source, error) {
-	open, err := b.scratch.await(ctx, merged)
+func (b *blockImport) open(ctx context.Context, p *part, deltas bool) (source, error) {
+	open, err := b.scratch.await(ctx, p.merged)
 	if err != nil {
 		return nil, err
 	}
-	s := &blockSource{reader: merged.Reader(open), deltas: deltas}
+	s := &blockSource{reader: p.merged.Reader(open), deltas: deltas}
 	s.reader.Damaged = func(block *tsdbblock.Block, err error) error {
 		err = fmt.Errorf("block %s is %w", block.Name, err)
 		known := slices.Contains(b.damaged, block)
@@ -219,7 +234,10 @@ func (b *blockImport) open(ctx context.Context, merged *blockmerge.Part, deltas 
 			return fmt.Errorf("%w (--continue-on-error skips what cannot be read)", err)
 		case !known:
 			b.cfg.Logger.Warn("what cannot be read of a block is skipped", "err", err)
-			b.damage = append(b.damage, err)
+			b.missed = append(b.missed, err)
+		}
+		if !s.skipped && p.merged.MayChoose() {
+			p.damage = err.Error()
 		}
 		s.skipped = true
 		return nil

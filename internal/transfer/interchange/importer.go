@@ -24,7 +24,7 @@ func Import(ctx context.Context, cfg ImportConfig) (ImportReport, error) {
 	start := time.Now()
 	i := &importer{cfg: cfg, builder: labels.NewBuilder(labels.EmptyLabels())}
 	err := i.run(ctx)
-	i.listBlocks()
+	i.updateBlocks()
 	i.report.Series = i.seen.count()
 	if i.stored != nil {
 		i.report.Tenants, i.report.Unreadable = i.stored.list(), i.stored.losses.Lines()
@@ -155,8 +155,18 @@ func (i *importer) resume() (err error) {
 	}
 	if i.cfg.Replace {
 		i.startReplacing()
+	} else {
+		i.blocks.protect(i.parts, i.state, i.record)
 	}
-	i.listBlocks()
+	for _, p := range i.parts {
+		if state := i.record.Parts[p.id]; state.Done || state.Position > 0 {
+			i.report.Refused += state.Refused
+		}
+	}
+	if i.report.Refused > 0 {
+		i.report.Refusals = []string{fmt.Sprintf("%d samples in earlier runs; delete the state file to send them again", i.report.Refused)}
+	}
+	i.updateBlocks()
 	return nil
 }
 
@@ -168,7 +178,7 @@ func (i *importer) transfer(ctx context.Context) error {
 	var d *deleter
 	if i.cfg.Replace {
 		d = newDeleter(&i.cfg)
-		if err := d.check(ctx); err != nil {
+		if err := d.of(i.anyTenant()).check(ctx); err != nil {
 			return err
 		}
 	}
@@ -177,6 +187,14 @@ func (i *importer) transfer(ctx context.Context) error {
 		return err
 	}
 	return i.out.close(i.sendAll(ctx, d))
+}
+
+// anyTenant returns a tenant that the import writes to, or nothing for that of the endpoint.
+func (i *importer) anyTenant() string {
+	if len(i.parts) == 0 {
+		return ""
+	}
+	return i.parts[0].tenant
 }
 
 func (i *importer) sendAll(ctx context.Context, d *deleter) error {

@@ -1,6 +1,10 @@
 package interchange
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
+)
 
 // ImportProgress is how far an import is.
 type ImportProgress struct {
@@ -37,6 +41,8 @@ type ImportReport struct {
 	Unreadable       []string
 	Outvoted         []string
 	WithoutDeletions int
+	// Plan is nil without blocks.
+	Plan *blockmerge.Plan
 	// Duplicates is the number of samples that were left out because another block or replica has their time.
 	Duplicates uint64
 	// Check is the result of reading samples back.
@@ -61,8 +67,8 @@ type BlockReport struct {
 	Done    bool
 }
 
-// listBlocks brings the report's blocks up to date with the progress of their parts.
-func (i *importer) listBlocks() {
+// updateBlocks brings the report's blocks up to date with the progress of their parts.
+func (i *importer) updateBlocks() {
 	blocks := i.report.Blocks
 	for n := range blocks {
 		blocks[n].Earlier, blocks[n].Done = 0, true

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
 const importStateVersion = 1
@@ -49,6 +50,13 @@ type partState struct {
 	Position uint64 `json:"position,omitempty"`
 	// Samples is the number of the part's samples that were acknowledged or refused.
 	Samples uint64 `json:"samples"`
+	// Refused is the number of those that the server refused.
+	Refused uint64 `json:"refused,omitempty"`
+	// Source and Choice say from which replicas and resolutions a part of blocks was sent.
+	Source string             `json:"source,omitempty"`
+	Choice []blockmerge.Input `json:"choice,omitempty"`
+	// Damage is what a part with replicas has skipped. It is done all the same, since another replica may have filled in.
+	Damage string `json:"damage,omitempty"`
 	// Probes are what the check still has to read back.
 	Probes []probe `json:"probes,omitempty"`
 	// Rewritten means that the tenant's settings may have changed or dropped series.

@@ -33,6 +33,7 @@ type request struct {
 	continues bool
 
 	settled bool
+	refused int // samples
 }
 
 // outbox sends the requests of an importer, several at a time, and records which were
@@ -94,6 +95,12 @@ func (o *outbox) startPart(p *part) uint64 {
 	defer o.mu.Unlock()
 	o.part, o.state = p, o.importer.record.Parts[p.id]
 	o.state.Labels = externalText(p.added)
+	if o.state.Position == 0 { // everything is sent again
+		o.state.Samples, o.state.Refused = 0, 0
+	}
+	if p.merged != nil {
+		o.state.Source, o.state.Choice = sourceKey(p), p.merged.Inputs()
+	}
 	o.progressLocked()
 	return o.state.Position
 }
@@ -115,12 +122,14 @@ func (o *outbox) noteCleared(group []*part) error {
 func (o *outbox) endPart(whole bool, probes []probe) error {
 	o.mu.Lock()
 	o.drainLocked()
+	o.state.Damage = o.part.damage
+	whole = whole || o.part.damage != ""
 	err := o.err
 	if err == nil {
 		o.part.done = whole
 		o.state.Done, o.state.Position, o.state.Probes = whole, 0, probes
 		o.state.Rewritten = o.part.rewritten
-		if o.part.refused {
+		if o.state.Refused > 0 {
 			o.state.Probes = nil
 		}
 		o.importer.record.Parts[o.part.id] = o.state
@@ -196,6 +205,7 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 		done := o.queue[0]
 		o.queue = o.queue[1:]
 		o.state.Position = done.position
+		o.state.Refused += uint64(done.refused)
 		o.state.Samples += uint64(done.counts.samples())
 	}
 	o.importer.record.Parts[o.part.id] = o.state
@@ -207,7 +217,7 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 func (o *outbox) refusedLocked(r *request, out outcome) error {
 	report := &o.importer.report
 	refused := r.counts.samples() - out.written.samples()
-	o.part.refused = true
+	r.refused = refused
 	block := fmt.Sprintf("%s: %d of %d samples were rejected", o.part.name, refused, r.counts.samples())
 	replace := ", or --replace to delete conflicting values on the server"
 	if o.importer.stored != nil {

@@ -34,8 +34,10 @@ type part struct {
 	// earlier is the number of its samples that earlier runs have sent.
 	earlier uint64
 	done    bool
-	// refused means that the server has refused some samples, and rewritten that it may have changed series.
-	refused, rewritten bool
+	// rewritten means that the server may have changed series.
+	rewritten bool
+	// damage is what was skipped, if the part must not be sent again after a repair.
+	damage string
 }
 
 // blockShare is the number of a block in the report, and how much of a part's samples it has, from 0 to 1.

@@ -48,7 +48,7 @@ func (s *scratch) parent() string {
 	return os.TempDir()
 }
 
-// create makes the folder. An import that can resume has the same one in every run.
+// create makes the folder. An import that can resume has the same one in every run, and no other import has it.
 func (s *scratch) create() (err error) {
 	const prefix = "quorate-import-"
 	if s.cfg.StateFile == "" {
@@ -59,7 +59,11 @@ func (s *scratch) create() (err error) {
 	if err != nil {
 		return err
 	}
-	hash := sha256.Sum256([]byte(state))
+	purpose := fmt.Sprintln(state, s.cfg.Endpoint.name(), s.cfg.Endpoint.Tenant, s.cfg.Stored.TenantName, s.cfg.Selection)
+	for _, b := range s.cfg.Buckets {
+		purpose += b.URL
+	}
+	hash := sha256.Sum256([]byte(purpose))
 	s.dir = filepath.Join(s.parent(), fmt.Sprintf("%s%x", prefix, hash[:4]))
 	return os.MkdirAll(s.dir, 0o700)
 }

@@ -48,6 +48,8 @@ type Block struct {
 	Thanos *ThanosMeta
 	// Marked means that its store is about to delete it, and TenantDeleted the same of its tenant.
 	Marked, TenantDeleted bool
+	// Nested means that its folder lies beside other blocks, so that it is no tenant's for certain.
+	Nested bool
 	// Unfinished means that it lacks meta.json, which an upload writes last.
 	Unfinished bool
 	// Damage, unless nil, says why it cannot be read.

@@ -75,7 +75,8 @@ func (s *Schedule) Space(ahead int64) (most int64) {
 type Copies struct {
 	schedule *Schedule
 	dir      string
-	freed    chan int64 // the sizes of removed copies
+	kept     []*localCopy // from the first that is not removed
+	freed    chan int64   // the sizes of removed copies
 	stop     context.CancelFunc
 	work     sync.WaitGroup
 }
@@ -83,7 +84,7 @@ type Copies struct {
 // Start begins to download into a directory that has nothing else. It takes over the files of an
 // earlier run. The limit (bytes) must be at least Space(0). The caller must close the result.
 func (s *Schedule) Start(ctx context.Context, dir string, limit int64) (*Copies, error) {
-	c := &Copies{schedule: s, dir: dir, freed: make(chan int64, len(s.copies))}
+	c := &Copies{schedule: s, dir: dir, kept: s.copies, freed: make(chan int64, len(s.copies))}
 	if err := c.removeUnneeded(); err != nil {
 		return nil, err
 	}
@@ -167,7 +168,10 @@ func (b *Bucket) download(ctx context.Context, to io.Writer, name string, size i
 // Await removes the copies that only earlier steps need, and waits for those of a step. A damaged block
 // is left for Open to report.
 func (c *Copies) Await(ctx context.Context, step int64) error {
-	for _, one := range c.schedule.copies {
+	for len(c.kept) > 0 && c.kept[0].removed {
+		c.kept = c.kept[1:]
+	}
+	for _, one := range c.kept {
 		if one.first > step {
 			break
 		}

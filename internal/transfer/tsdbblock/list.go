@@ -71,69 +71,91 @@ func newBlock(p place, tenant, id string) *Block {
 	return b
 }
 
-func list(ctx context.Context, p place, folders []string, tenant string) (blocks []*Block, err error) {
-	slices.Sort(folders)
-	for _, name := range folders {
-		if isULID(name) {
-			blocks = append(blocks, newBlock(p, "", name))
-		}
+func list(ctx context.Context, p place, folders []string, tenant string) ([]*Block, error) {
+	top, nested, err := listFolders(ctx, p, folders, tenant)
+	if err != nil {
+		return nil, err
 	}
-	ofTenants := len(blocks) == 0
-	if ofTenants {
-		if blocks, err = listTenants(ctx, p, folders, tenant); err != nil {
-			return nil, err
-		}
-	}
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(listedAtOnce)
-	for _, b := range blocks {
-		work.Go(func() error { return b.load(ctx) })
-	}
-	if err := work.Wait(); err != nil {
+	if err := inParallel(ctx, slices.Concat(top, nested), (*Block).load); err != nil {
 		return nil, err
 	}
 	// Folders with blocks of Prometheus are its snapshots, not tenants.
-	if ofTenants && !slices.ContainsFunc(blocks, func(b *Block) bool { return b.Thanos != nil }) {
+	if !slices.ContainsFunc(nested, func(b *Block) bool { return b.Thanos != nil }) {
+		nested = nil
+	}
+	if len(top)+len(nested) == 0 {
 		return nil, fmt.Errorf("%s is neither a TSDB block nor a directory of blocks, and has no tenants' folders with blocks of Cortex or Mimir", p.name(""))
 	}
-	return blocks, nil
+	for _, b := range nested {
+		b.Nested = len(top) > 0
+	}
+	return slices.Concat(top, nested), nil
 }
 
-// listTenants returns the blocks in the folders of tenants, with their files.
-func listTenants(ctx context.Context, p place, folders []string, only string) (blocks []*Block, err error) {
+func inParallel[T any](ctx context.Context, all []T, do func(T, context.Context) error) error {
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(listedAtOnce)
+	for _, one := range all {
+		work.Go(func() error { return do(one, ctx) })
+	}
+	return work.Wait()
+}
+
+// folder is a folder at the top, with the result of its listing.
+type folder struct {
+	name  string
+	files map[string]int64
+	err   error
+}
+
+// listFolders returns the blocks at the top, and those in the folders of tenants. A tenant's name may be a ULID too.
+func listFolders(ctx context.Context, p place, names []string, only string) (top, nested []*Block, _ error) {
+	hasBlocks := slices.ContainsFunc(names, isULID)
+	hasOnly := !hasBlocks && slices.Contains(names, only)
+	var folders []*folder
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		needless := name == "lost+found" || name == "__mimir_cluster" || hasOnly && name != only && name != markersFolder
+		if !needless {
+			folders = append(folders, &folder{name: name})
+		}
+	}
 	var markers map[string]int64
-	if slices.Contains(folders, markersFolder) {
-		if markers, err = p.files(ctx, markersFolder); err != nil {
-			return nil, fmt.Errorf("list %s: %w", p.name(markersFolder), err)
+	err := inParallel(ctx, folders, func(f *folder, ctx context.Context) error {
+		f.files, f.err = p.files(ctx, f.name)
+		if f.name == markersFolder {
+			markers = f.files
 		}
+		// What lies beside the blocks of a directory may belong to somebody else, and a block notes its own error.
+		if _, local := p.(directory); f.err != nil && (!local || !hasBlocks) {
+			return fmt.Errorf("list %s: %w", p.name(f.name), f.err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
 	}
-	if slices.Contains(folders, only) {
-		folders = []string{only}
-	}
-	for _, tenant := range folders {
-		if tenant == "lost+found" || tenant == markersFolder || tenant == "__mimir_cluster" {
-			continue
+	for _, f := range folders {
+		blocks := blocksOf(p, f.name, f.files)
+		if len(blocks) == 0 && isULID(f.name) {
+			b := newBlock(p, "", f.name)
+			b.files, top = f.files, append(top, b)
 		}
-		files, err := p.files(ctx, tenant)
-		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", p.name(tenant), err)
-		}
-		_, byMimir := files["markers/"+tenantMark]
-		_, byCortex := markers[tenant+"/"+tenantMark]
-		for _, b := range blocksOf(p, tenant, files) {
+		_, byMimir := f.files["markers/"+tenantMark]
+		_, byCortex := markers[f.name+"/"+tenantMark]
+		for _, b := range blocks {
 			b.TenantDeleted = byMimir || byCortex
-			blocks = append(blocks, b)
 		}
+		nested = append(nested, blocks...)
 	}
-	return blocks, nil
+	return top, nested, nil
 }
 
 // blocksOf divides the files of a tenant into blocks.
 func blocksOf(p place, tenant string, files map[string]int64) (blocks []*Block) {
 	byID := map[string]map[string]int64{}
 	for name, size := range files {
-		id, file, _ := strings.Cut(name, "/")
-		if !isULID(id) {
+		id, file, isFolder := strings.Cut(name, "/")
+		if !isFolder || !isULID(id) {
 			continue
 		}
 		if byID[id] == nil {

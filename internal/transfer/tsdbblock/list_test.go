@@ -68,6 +68,20 @@ func TestFoldersAreTenantsOnlyInAStore(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
+
+	const ulidOfTenant = "01ARZ3NDEKTSV4RRFFQ69G5FAV"
+	smallBlock(t, filepath.Join(dir, ulidOfTenant), map[string]string{})
+	got, err := list("")
+	require.NoError(t, err)
+	require.Equal(t, map[string]bool{"pear": false, "plum": true, "fig": true, ulidOfTenant: false}, got)
+
+	smallBlock(t, dir, nil)
+	blocks, err := ListDirectory(t.Context(), dir, "", nil)
+	require.NoError(t, err)
+	require.Len(t, blocks, 5, "a stray block hides no tenant")
+	for _, b := range blocks {
+		require.Equal(t, b.Tenant != "", b.Nested)
+	}
 }
 
 func TestAFileThatIsShorterThanItsMetadataSayIsDamage(t *testing.T) {
