@@ -199,7 +199,8 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if err != nil {
 		return outcome{version: v, err: err}
 	}
-	if options != nil && !options.ConcernSamples() { // which may leave everything out
+	// Options may leave everything out. For an import, only the samples tell which rates apply.
+	if options != nil && !options.ConcernSamples() && !isImport(r.Header) {
 		if samples, err := h.rates.Early(name, options, r.ContentLength); err != nil {
 			return unread(samples, err)
 		}
@@ -237,7 +238,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
-	q.imported = q.Backfill && !q.Forwarded // a forwarder may pass on both servers of a pair
+	q.imported = isImport(r.Header)
 	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
 		options = withoutPairs(options)
 	}
@@ -247,6 +248,12 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	o := h.conclude(r.Context(), name, q)
 	o.vmagent = r.Header.Get(vmagentHeader) != ""
 	return o
+}
+
+// isImport reports whether a request comes from an import. A forwarder sets the header of imports too, but it
+// passes on live writes, and perhaps those of both servers of a pair.
+func isImport(header http.Header) bool {
+	return header.Get(quorate.ImportHeader) != "" && header.Get(quorate.ForwardedHeader) == ""
 }
 
 func (h *Handler) errNoSlot() error {

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"time"
 
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
@@ -48,25 +47,4 @@ func (q *request) adopt(options *limits.Limits, common LabelLimits) {
 			*l.limit = l.own
 		}
 	}
-}
-
-// charge takes the samples of a request from the rates of its tenant, before the first part
-// with any is stored. What was left out on purpose until then is free.
-func (h *Handler) charge(tenant string, q *request) error {
-	if q.options == nil || q.charged {
-		return nil
-	}
-	q.charged = true
-	if q.admitted {
-		h.rates.Charge(tenant, q.options, q.samples-q.leftOut)
-		return nil
-	}
-	if limited := q.options.IngestionRate > 0 || q.options.RequestRate > 0; limited && !q.ofServer {
-		if newest := max(q.Newest, q.newest()); newest > 0 {
-			h.rates.NoteAge(tenant, h.config.Now().Sub(time.UnixMilli(newest)))
-		}
-	}
-	err := h.rates.Take(tenant, q.options, q.samples-q.leftOut, q.size)
-	q.overRate = err != nil
-	return err
 }

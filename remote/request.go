@@ -73,8 +73,8 @@ type request struct {
 	tally   ledger.Tally
 	size    int64 // of the body as sent, or -1
 	charged bool
-	// admitted means that the body continues a request which the rates have admitted.
-	admitted bool
+	// admitted are the rates that have admitted the request, if the body continues one. It is updated by charge.
+	admitted account
 	// ofServer means that the samples are the results of rules. With an offset they are old, but no backlog.
 	ofServer bool
 	// starts is writepath.Message.Starts.
@@ -83,7 +83,8 @@ type request struct {
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
 	leftOut int
-	// imported means that HA deduplication drops nothing. warning is its first warning.
+	// imported means that the sender is an import, and no forwarder. HA deduplication then drops nothing.
+	// warning is the first warning of HA deduplication.
 	imported bool
 	warning  string
 	claims   claims
@@ -185,7 +186,7 @@ func (q *request) release() {
 	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
 	q.claims.reset()
 	q.confinement, q.paidBatchRows = nil, 0
-	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = false, nil, false, nil
+	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = noAccount, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
 	const keepRows, keepBytes = 64 << 10, 1 << 20
 	dropOutsized(&q.Series, keepRows)

@@ -26,8 +26,9 @@ type sending struct {
 	holding *holding
 	holder  string
 
-	// admitted is when the tenant's rates admitted the request, or zero. bytes counts the
+	// account names the tenant's rates that have admitted the request, and admitted is when. bytes counts the
 	// messages since then.
+	account  account
 	admitted time.Time
 	bytes    int64
 	// begun means that a message has reached the queues.
@@ -65,7 +66,7 @@ func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Res
 	h := s.handler
 	start := h.config.Now()
 	if s.from.Stream && (s.bytes >= h.config.MaxDecodedBytes || start.Sub(s.admitted) >= h.config.BodyTimeout) {
-		s.admitted, s.bytes = time.Time{}, 0
+		s.account, s.admitted, s.bytes = noAccount, time.Time{}, 0
 	}
 	o, rejected := s.store(ctx, m, start)
 	h.finish(ctx, s.from.Address, o, start)
@@ -102,7 +103,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill, q.starts = v, &held, -1, s.from.Backfill, m.Starts
-	q.admitted, q.imported, q.ofServer = !s.admitted.IsZero(), s.from.Import, s.from.Address == ""
+	q.admitted, q.imported, q.ofServer = s.account, s.from.Import, s.from.Address == ""
 	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
 	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.listRejected()
@@ -121,8 +122,8 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	}
 	defer slot.release()
 	o = h.conclude(ctx, name, q)
-	if !q.admitted && q.charged && !q.overRate {
-		s.admitted = now
+	if q.admitted != s.account {
+		s.account, s.admitted = q.admitted, now
 	}
 	s.bytes += int64(len(m.Body))
 	return o, q.refusals.series

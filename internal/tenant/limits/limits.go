@@ -113,9 +113,9 @@ type limit struct {
 
 // all are the limits and options in the order of the document.
 var all = []limit{
-	{"ingestion_rate", "Samples per second, in the whole cluster. A request above it is rejected as a whole (429).", func(l *Limits) any { return &l.IngestionRate }, false, 0},
+	{"ingestion_rate", "Samples per second, in the whole cluster. A request above it is rejected as a whole (429). [Imports](#the-rate-of-imports) are counted separately.", func(l *Limits) any { return &l.IngestionRate }, false, 0},
 	{"ingestion_burst_size", "Samples that may arrive at once on each node. By default, those of 10 seconds at `ingestion_rate`. One request may have more; the next ones then wait until the rate has caught up.", func(l *Limits) any { return &l.IngestionBurst }, false, 0},
-	{"request_rate", "Write requests per second, in the whole cluster (429 above).", func(l *Limits) any { return &l.RequestRate }, false, 0},
+	{"request_rate", "Write requests per second, in the whole cluster (429 above). Imports are counted separately.", func(l *Limits) any { return &l.RequestRate }, false, 0},
 	{"request_burst_size", "Write requests that may arrive at once on each node. By default, those of 10 seconds at `request_rate`.", func(l *Limits) any { return &l.RequestBurst }, false, 0},
 	{"service_overload_status_code_on_rate_limit_enabled", "Answers 503 instead of 429 to requests over a rate. Prometheus retries these without `retry_on_http_429`.", func(l *Limits) any { return &l.OverloadStatus }, false, 0},
 	{"scheduling_weight", "The tenant's share of a busy node. While writes or queries wait, weight 2 gets twice the time of 1, the default.", func(l *Limits) any { return &l.Weight }, false, 0},
@@ -177,6 +177,9 @@ func (l *Limits) Number(name string) float64 {
 	}
 	return 0
 }
+
+// HasRates reports whether the rate of samples or of requests is limited.
+func (l *Limits) HasRates() bool { return l.IngestionRate != 0 || l.RequestRate != 0 }
 
 // ConcernSamples reports whether any option decides about single samples or changes
 // labels. Without one, a write request is not looked at again.

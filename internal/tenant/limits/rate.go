@@ -28,7 +28,7 @@ func NewRates(now func() time.Time) *Rates {
 	return &Rates{now: now, tenants: make(map[string]*buckets), nodes: 1, reported: now()}
 }
 
-// buckets are the token buckets of one tenant.
+// buckets are the token buckets of one tenant, or of its imports.
 type buckets struct {
 	samples, requests bucket
 	last              refusal
@@ -52,10 +52,15 @@ type Exceeded struct {
 	Limit string
 	// Rate is its value, per second.
 	Rate float64
+	// Import means that the tenant's imports are over the rate, and not its other writes.
+	Import bool
 }
 
 // Error names the tenant, the limit and its value.
 func (e *Exceeded) Error() string {
+	if e.Import {
+		return fmt.Sprintf("the imports of tenant %q are over its limit %s of %v per second; its other writes are counted separately", e.Tenant, e.Limit, e.Rate)
+	}
 	return fmt.Sprintf("tenant %q is over its limit %s of %v per second", e.Tenant, e.Limit, e.Rate)
 }
 
@@ -64,7 +69,7 @@ func (e *Exceeded) Error() string {
 // has. It is for requests that are not read yet, so that a tenant far over its rate costs
 // little. A request with metadata alone is refused, too: senders repeat it every minute.
 func (r *Rates) Early(tenant string, l *Limits, bytes int64) (samples int, err error) {
-	if l.IngestionRate == 0 && l.RequestRate == 0 {
+	if !l.HasRates() {
 		return 0, nil
 	}
 	r.mu.Lock()
@@ -88,31 +93,41 @@ func (r *Rates) Early(tenant string, l *Limits, bytes int64) (samples int, err e
 // Unavailable if the tenant's options say so or it has a backlog. The error has the time after which a retry
 // will succeed, unless the tenant sends more elsewhere by then.
 func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
-	if l.IngestionRate == 0 && l.RequestRate == 0 {
+	if !l.HasRates() {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()
 	b := r.bucketsLocked(tenant)
-	wait, name, rate := b.requests.missing(now, r.nodes, l.RequestRate, l.RequestBurst, 1), "request_rate", l.RequestRate
-	if w := b.samples.missing(now, r.nodes, l.IngestionRate, l.IngestionBurst, samples); w > wait {
-		wait, name, rate = w, "ingestion_rate", l.IngestionRate
-	}
-	if wait == 0 {
-		b.requests.take(l.RequestRate, 1)
-		b.samples.take(l.IngestionRate, samples)
+	wait, over := r.takeLocked(b, now, tenant, l, samples)
+	if over == nil {
 		return nil
 	}
 	kind := quorate.Limited
 	if b.backlog.limited = true; l.OverloadStatus || b.backlog.wantsRetries(now) {
 		kind = quorate.Unavailable
 	}
-	err := &quorate.Error{Kind: kind, RetryAfter: wait, Err: &Exceeded{tenant, name, rate}}
+	err := &quorate.Error{Kind: kind, RetryAfter: wait, Err: over}
 	if bytes > 0 {
 		b.last = refusal{err, l, bytes, samples, now.Add(wait - 1)} // wait is rounded up
 	}
 	return err
+}
+
+// takeLocked takes a request from both buckets. If one lacks tokens, it takes nothing, and returns the
+// longer wait with its limit.
+func (r *Rates) takeLocked(b *buckets, now time.Time, tenant string, l *Limits, samples int) (time.Duration, *Exceeded) {
+	wait, name, rate := b.requests.missing(now, r.nodes, l.RequestRate, l.RequestBurst, 1), "request_rate", l.RequestRate
+	if w := b.samples.missing(now, r.nodes, l.IngestionRate, l.IngestionBurst, samples); w > wait {
+		wait, name, rate = w, "ingestion_rate", l.IngestionRate
+	}
+	if wait > 0 {
+		return wait, &Exceeded{Tenant: tenant, Limit: name, Rate: rate}
+	}
+	b.requests.take(l.RequestRate, 1)
+	b.samples.take(l.IngestionRate, samples)
+	return 0, nil
 }
 
 // Charge takes more samples of a request that Take has admitted, whatever the tenant has left.
