@@ -44,8 +44,8 @@ type Config struct {
 	Refused func(ctx context.Context, tenant string, samples int, limit string)
 	// Ledger is told what became of all samples of a request. The tally is valid during the call. It may be nil.
 	Ledger func(ctx context.Context, tenant string, tally ledger.Tally)
-	// Retry is told of each request that fails with a status after which senders repeat it. It may be nil.
-	// If the request was shed as a backlog, sample is the time of one of its samples. Otherwise it is zero.
+	// Retry is told of each request that fails with a status after which senders repeat it, except of imports.
+	// It may be nil. If the request was shed as a backlog, sample is the time of one of its samples. Otherwise it is zero.
 	Retry func(ctx context.Context, tenant string, sample time.Time)
 	// Merges notices series that a tenant's rules for labels merge. It may be nil.
 	Merges *merges.Detector

@@ -156,7 +156,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	o := h.serve(w, r)
 	o.write(w, h.config.RetryAfter)
 	h.finish(r.Context(), r.RemoteAddr, o, start)
-	if o.err != nil {
+	if o.err != nil && !isImport(r.Header) {
 		name, _ := h.config.Tenancy.FromRequest(r) // a request without a valid one is not repeated
 		h.noteRetry(r.Context(), name, o.err)
 	}

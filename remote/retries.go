@@ -19,7 +19,7 @@ type shedBacklogError struct {
 func (e shedBacklogError) Unwrap() error { return e.error }
 
 // noteRetry reports a request that its sender has to repeat. The standby of an HA pair does not count,
-// since the other server delivers its samples.
+// since the other server delivers its samples. Callers leave out imports, for which rules must not wait.
 func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
 	if h.config.Retry == nil || errors.Is(err, haclaim.ErrStandby) {
 		return

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 func TestOnlyRequestsThatSendersRepeatAreReported(t *testing.T) {
@@ -31,4 +33,15 @@ func TestOnlyRequestsThatSendersRepeatAreReported(t *testing.T) {
 			require.Equal(t, c.want, told)
 		})
 	}
+}
+
+func TestTheRetriesOfAnImportAreNotReported(t *testing.T) {
+	told := 0
+	h := newTestHandler(t, Config{Retry: func(context.Context, string, time.Time) { told++ }}, &recorder{err: context.DeadlineExceeded})
+	require.Equal(t, http.StatusServiceUnavailable, post(h, typeV1, pack(t, aged(0)), quorate.ImportHeader, "1").Code)
+	_, err := begin(t, h, writepath.Sender{Tenant: "acme", Import: true}).Store(t.Context(), messageOf(t, aged(0)))
+	require.Error(t, err)
+	require.Zero(t, told)
+	post(h, typeV1, pack(t, aged(0)), quorate.ImportHeader, "1", quorate.ForwardedHeader, "1")
+	require.Equal(t, 1, told, "a forwarder has live samples")
 }

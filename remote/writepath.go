@@ -70,7 +70,9 @@ func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Res
 	}
 	o, rejected := s.store(ctx, m, start)
 	h.finish(ctx, s.from.Address, o, start)
-	h.noteRetry(ctx, s.from.Tenant, o.err)
+	if !s.from.Import {
+		h.noteRetry(ctx, s.from.Tenant, o.err)
+	}
 	result := writepath.Result{Floats: o.result.Floats, Histograms: o.result.Histograms, Warning: o.warning}
 	result.Rejected, result.Named = numberSeries(m, rejected, o.refused)
 	return result, h.explicit(o.err)
