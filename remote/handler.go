@@ -242,6 +242,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
 		options = withoutPairs(options)
 	}
+	if q.Backfill {
+		announceRewrites(w.Header(), options)
+	}
 	if err := h.parse(parsing, q, buf.body.bytes, options); err != nil {
 		return unread(1, err)
 	}

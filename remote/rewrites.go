@@ -1,0 +1,33 @@
+package remote
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/transfer/writepath"
+)
+
+// announceRewrites sets writepath.RewritesHeader if a tenant's options change labels, or drop samples without
+// an error. The other options reject what they do not store, or concern only exemplars.
+func announceRewrites(header http.Header, options *limits.Limits) {
+	if options == nil {
+		return
+	}
+	var names []string
+	if options.Pairs.Enabled { // it drops no sample of an import, but removes the replica label
+		names = append(names, "accept_ha_samples")
+	}
+	if len(options.Relabel) > 0 {
+		names = append(names, "metric_relabel_configs")
+	}
+	if len(options.DropLabels) > 0 {
+		names = append(names, "drop_labels")
+	}
+	if options.NoHistograms {
+		names = append(names, "drop_native_histograms")
+	}
+	if len(names) > 0 {
+		header.Set(writepath.RewritesHeader, strings.Join(names, ","))
+	}
+}
