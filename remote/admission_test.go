@@ -122,6 +122,18 @@ func TestCurrentSamplesAndRulesPassABacklog(t *testing.T) {
 	})
 }
 
+func TestCurrentSamplesPassAnImport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHerd(t, Config{Now: anHourLater})
+		h.send(400, quorate.ImportHeader, "1")
+		require.Positive(t, testutil.ToFloat64(h.metrics.shed[classBacklog]), "the import fills its queue")
+		require.Zero(t, h.queues.running[classCurrent].Taken())
+		require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, requestAt(anHourLater()))).Code)
+		require.Zero(t, testutil.ToFloat64(h.metrics.shed[classCurrent]))
+		h.finish(t)
+	})
+}
+
 func TestARequestThatWaitsTooLongIsToldToRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told atomic.Int64
