@@ -108,6 +108,8 @@ type Cluster struct {
 type MultiTenancy struct {
 	Enabled bool
 	Header  string
+	// DefaultTenant is the tenant of requests without the header; empty means that they are rejected.
+	DefaultTenant string
 	// CreateTenants creates a tenant at its first write.
 	CreateTenants bool
 	// TenantsFile has policies, tenants and limits; empty means that there is none.

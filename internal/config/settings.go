@@ -106,6 +106,8 @@ func listenerSettings(c *Config) []setting {
 			boolValue{&c.MultiTenancy.Enabled}},
 		{"multi_tenancy.header", "The header that names the tenant.",
 			textValue{&c.MultiTenancy.Header, "header name", "a valid HTTP header name", checkHeaderName}},
+		{"multi_tenancy.default_tenant", "The tenant of [requests without the header](tenants.md#a-default-tenant). If it is empty, they get a 401.",
+			live{textValue{&c.MultiTenancy.DefaultTenant, "name", "a tenant's name, or empty", checkDefaultTenantName}}},
 		{"multi_tenancy.create_tenants", "Creates a tenant at its first write. Otherwise that write gets a 404.",
 			live{boolValue{&c.MultiTenancy.CreateTenants}}},
 		{"multi_tenancy.tenants_file", "Declares [tenants, policies and limits](tenants.md#a-file-for-all-of-it).",

@@ -10,7 +10,7 @@ import (
 
 var (
 	// ofAllNodes are settings and sections that must not depend on which node gets a request or a rule.
-	ofAllNodes = []string{"alerting", "multi_tenancy.enabled", "otlp", "query.lookback",
+	ofAllNodes = []string{"alerting", "multi_tenancy.default_tenant", "multi_tenancy.enabled", "otlp", "query.lookback",
 		"ruler.alertmanager_url", "ruler.external_labels", "ruler.tenant_label", "storage.compare_every"}
 	// ofTheLeader are settings of which only the metadata leader's value counts.
 	ofTheLeader = []string{"archive.every", "archive.keep", "cluster.replace_after", "storage.max_old_sets"}

@@ -35,7 +35,7 @@ func (r route) request() (method, path string) {
 	method, path, given := strings.Cut(r.pattern, " ")
 	if !given {
 		method, path = http.MethodGet, method
-		if r.need == access.Write || r.need == access.AdminTenant || r.need == access.AdminCluster {
+		if r.need == access.Write || r.need == access.AdminTenant || r.need == access.Delete || r.need == access.AdminCluster {
 			method = http.MethodPost
 		}
 	}
@@ -80,6 +80,7 @@ func TestEveryRouteNeedsTheRightToken(t *testing.T) {
 		access.Watch:        "writer",
 		access.Write:        "globex reader manager",
 		access.AdminTenant:  "globex reader writer",
+		access.Delete:       "globex reader writer",
 		access.AdminCluster: "tenant globex reader writer",
 	}
 	routes := n.reloader.gateway.routes.publicRoutes(n.handlers.Load().writes)

@@ -76,10 +76,11 @@ func (l *listeners) newAccess(s *config.Config, live *config.Live, o Options, me
 			}
 			return nil
 		},
-		Confirm:  confirmations.confirm,
-		AdminAPI: s.HTTP.EnableAdminAPI,
-		Tenancy:  tenancyOf(s),
-		Now:      o.Now, Logger: o.Logger, Registerer: o.Registry,
+		Confirm:       confirmations.confirm,
+		AdminAPI:      s.HTTP.EnableAdminAPI,
+		Tenancy:       tenancyOf(s),
+		DefaultTenant: func() string { return live.Current().MultiTenancy.DefaultTenant },
+		Now:           o.Now, Logger: o.Logger, Registerer: o.Registry,
 	})
 }
 

@@ -294,7 +294,7 @@ func (t *routeTable) adminRoutes() []route {
 	routes = unfiltered(routes)
 	deletions := t.handlers.Load().queries.AdminHandler()
 	for _, prefix := range promql.Prefixes() {
-		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.AdminTenant, handler: deletions, confinable: true})
+		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.Delete, handler: deletions, confinable: true})
 	}
 	for i := range routes {
 		routes[i].handler = t.status.interruptible(t.signed(routes[i].handler))

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -25,7 +26,7 @@ type Metadata interface {
 	TenantName(id quorate.TenantID) (string, bool)
 }
 
-// Config configures a Control. All fields but File and Registerer are required.
+// Config configures a Control. All fields but File, DefaultTenant and Registerer are required.
 type Config struct {
 	// Users returns the users of the web configuration file, with the bcrypt hashes of
 	// their passwords.
@@ -42,10 +43,12 @@ type Config struct {
 	// AdminAPI means that the listener serves all admin endpoints.
 	AdminAPI bool
 	// Tenancy configures how requests name their tenant.
-	Tenancy    tenancy.Config
-	Now        func() time.Time
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer
+	Tenancy tenancy.Config
+	// DefaultTenant returns the tenant of requests without the header, or "" if there is none.
+	DefaultTenant func() string
+	Now           func() time.Time
+	Logger        *slog.Logger
+	Registerer    prometheus.Registerer
 }
 
 // Control decides who may do what. It is safe for concurrent use.
@@ -105,8 +108,8 @@ func (c *Control) recheck(r *http.Request, need Need) error {
 }
 
 // admit returns the sender of a request if it has what the request needs. If the request
-// names no tenant and the token has only one, admit adds that tenant's name to the
-// request. The error is of kind Unauthenticated, Forbidden or Unavailable.
+// names no tenant, admit adds the name of the token's only tenant to it, or else that of the
+// default tenant. The error is of kind Unauthenticated, Forbidden or Unavailable.
 func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	from, err := c.identify(r)
 	_, secret := secretOf(r)
@@ -127,6 +130,7 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	if c.boundByHeader(from) && (need == AdminCluster || need == Watch && r.Header.Get(c.config.Tenancy.HeaderName()) == "") {
 		return from, refuse(quorate.Forbidden, reasonScope, "this request for %s concerns all tenants: send it to admin.listen, or with an admin token for all tenants", r.URL.Path)
 	}
+	defaulted := needed.defaults && c.addDefaultTenant(r, from)
 	if from.token == nil {
 		return from, nil
 	}
@@ -137,6 +141,9 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 			return from, quorate.Errorf(quorate.Unavailable, "this node cannot ask whether the token is for this tenant: %w", err)
 		}
 		err = c.authorize(r, from, needed)
+		if defaulted && err != nil {
+			err = fmt.Errorf("%w; the request has the default tenant, because header %s is missing", err, c.config.Tenancy.HeaderName())
+		}
 	}
 	return from, err
 }
@@ -172,18 +179,30 @@ func (c *Control) authorize(r *http.Request, from sender, needed rule) error {
 	names := strings.Split(tenants, "|")
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) { // a long header costs one look-up for each tenant
-		if from.names(name) { // its first write may create the tenant
-			continue
-		}
-		tenant, found, err := c.config.Metadata().Tenant(r.Context(), name)
+		allowed, err := c.mayName(r.Context(), from, name)
 		if err != nil {
 			return err
 		}
-		if !found || !from.covers(&tenant) {
+		if !allowed {
 			return refuse(quorate.Forbidden, reasonTenant, "token %q is not for tenant %.200q", token.Name, name)
 		}
 	}
 	return nil
+}
+
+// mayName reports whether a sender may speak for a tenant.
+func (c *Control) mayName(ctx context.Context, from sender, name string) (bool, error) {
+	if from.token == nil || from.token.AllTenants {
+		return true, nil
+	}
+	if from.names(name) { // its first write may create the tenant
+		return true, nil
+	}
+	tenant, found, err := c.config.Metadata().Tenant(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	return found && from.covers(&tenant), nil
 }
 
 // tenantsOf returns the tenants that a request speaks for, separated by "|". If it names

@@ -18,6 +18,7 @@
 //     place of a user's name, because some clients put the secret there.
 //   - The content of the tokens file never decides whether a credential is required.
 //   - A token with selectors reaches only the handlers behind GuardConfinable.
+//   - A request with the default tenant may do no more than one that names that tenant.
 //   - An expired token never gives more rights than it had.
 //   - A token is refused as unknown only if the newest metadata does not have it: senders
 //     drop their samples after a 401. The files of other nodes are not consulted.

@@ -21,6 +21,9 @@ const (
 	Observe
 	// Watch is for how the sender's own tenants do. The endpoint leaves out all others.
 	Watch
+	// Delete is AdminTenant for deletions of samples. They cannot be undone, so a forgotten header
+	// must not select the default tenant.
+	Delete
 )
 
 // rule is what a token must have for a Need.
@@ -31,17 +34,20 @@ type rule struct {
 	tenant bool
 	// allTenants means that the token must be for all tenants.
 	allTenants bool
+	// defaults means that a request without the header speaks for the default tenant.
+	defaults bool
 }
 
 var rules = map[Need]rule{
 	Anyone:       {scopes: metasvc.AllScopes},
-	Read:         {scopes: metasvc.ScopeRead, tenant: true},
-	Write:        {scopes: metasvc.ScopeWrite, tenant: true},
-	AdminTenant:  {scopes: metasvc.ScopeAdmin, tenant: true},
+	Read:         {scopes: metasvc.ScopeRead, tenant: true, defaults: true},
+	Write:        {scopes: metasvc.ScopeWrite, tenant: true, defaults: true},
+	AdminTenant:  {scopes: metasvc.ScopeAdmin, tenant: true, defaults: true},
+	Delete:       {scopes: metasvc.ScopeAdmin, tenant: true},
 	AdminCluster: {scopes: metasvc.ScopeAdmin, allTenants: true},
-	Observe:      {scopes: metasvc.AllScopes, allTenants: true},
+	Observe:      {scopes: metasvc.AllScopes, allTenants: true, defaults: true},
 	Watch:        {scopes: metasvc.ScopeRead | metasvc.ScopeAdmin},
 }
 
 // administers reports whether requests with the need are those of operators.
-func (n Need) administers() bool { return n == AdminTenant || n == AdminCluster }
+func (n Need) administers() bool { return n == AdminTenant || n == Delete || n == AdminCluster }

@@ -28,6 +28,8 @@ type Rights struct {
 	ByHeader bool `json:"by_header,omitempty"`
 	// Header is the request header that names the tenant. Without multi-tenancy it is empty.
 	Header string `json:"header,omitempty"`
+	// DefaultTenant is set if the request has no such header, and the sender then gets the default tenant.
+	DefaultTenant string `json:"default_tenant,omitempty"`
 	// AdminAPI means that this address also serves the requests that change the cluster.
 	AdminAPI bool `json:"admin_api"`
 	// Confined means that the token's selectors or the request's filters allow only some series: those
@@ -46,6 +48,9 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 	rights := Rights{User: from.name, AllTenants: from.token == nil || from.token.AllTenants, Tenants: []string{}, AdminAPI: c.config.AdminAPI}
 	if c.config.Tenancy.Enabled {
 		rights.Header = c.config.Tenancy.HeaderName()
+	}
+	if rights.DefaultTenant, err = c.usableDefaultTenant(r, from); err != nil {
+		return Rights{}, err
 	}
 	scopes := metasvc.AllScopes
 	if from.token != nil {

@@ -32,6 +32,11 @@ func (s sender) names(tenant string) bool {
 	return found
 }
 
+// hasOneTenant reports whether the sender's token is for a single tenant.
+func (s sender) hasOneTenant() bool {
+	return s.token != nil && len(s.tenantNames)+len(s.token.Tenants) == 1
+}
+
 // String returns the sender for logs.
 func (s sender) String() string {
 	if s.kind == "" {

@@ -136,3 +136,18 @@ test('with tenants and optional tokens, the console offers a login', async t => 
   await page.getByText('need an admin token').waitFor();
   await button('Log in').waitFor();
 });
+
+test('the console opens with the default tenant, and offers others', async t => {
+  const apart = await start('multi_tenancy: {enabled: true, default_tenant: acme}', { adminAPI: false });
+  t.after(apart.stop);
+  await write(apart.base);
+  await visit(browser, apart.base + 'graph?g0.expr=max(room_celsius)&g0.tab=1', async page => {
+    await page.getByRole('cell', { name: '31', exact: true }).waitFor();
+    assert.equal(await page.locator('header select').inputValue(), 'acme');
+    await page.locator('header select').selectOption('Another …');
+    await page.locator('input[name=tenant]').fill('globex');
+    await page.keyboard.press('Enter');
+    await page.getByText('No series').waitFor();
+    assert.equal(await page.locator('header select').inputValue(), 'globex');
+  });
+});

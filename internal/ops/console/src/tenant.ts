@@ -11,6 +11,8 @@ export interface Sender {
   all_tenants: boolean;
   tenants: string[];
   header?: string;
+  /** default_tenant is the tenant that the sender gets if it names none. */
+  default_tenant?: string;
   /** by_header means that the sender sees the problems and queries of only the tenant that it names. */
   by_header?: boolean;
   /** admin_api means that this address also takes requests that change the cluster. */
@@ -39,12 +41,14 @@ export const tenants = signal<string[]>([]);
 /** chosen is the tenant that was chosen last in this browser. */
 const chosen = signal(recall('tenant'));
 
-/** tenant is the tenant of the address, or else the one chosen last. It is empty without multi-tenancy. */
+/** tenant is the tenant of the address, or else the one chosen last, or else the default. It is empty without multi-tenancy. */
 export const tenant = computed(() => {
   if (!sender.value?.header) return '';
   // A proxy names the tenant, whatever the console asks for.
   if (sender.value.by_header && !sender.value.all_tenants) return sender.value.tenants.join('|');
-  return place.value.query.get('tenant') || chosen.value || (tenants.value.length === 1 ? tenants.value[0]! : '');
+  const named = place.value.query.get('tenant');
+  const usual = named === null && sender.value.default_tenant; // an empty name asks for another tenant
+  return named || chosen.value || usual || (tenants.value.length === 1 ? tenants.value[0]! : '');
 });
 
 export function choose(name: string): void {
