@@ -155,7 +155,7 @@ func rulerSettings(r *Ruler) []setting {
 			urlsValue{textValue{&r.AlertmanagerURL, "URLs", "`http://host:port,…`, or empty", listOf(checkURL)}}},
 		{"ruler.external_labels", "Labels for [notifications](rules.md#notifications) and `$externalLabels`. A YAML map works too.",
 			labelsValue{textValue{&r.ExternalLabels, "labels", "`name=value,…`, or empty", checkLabels}}},
-		{"ruler.external_url", "The server's public URL, for links in notifications and `$externalURL`.",
+		{"ruler.external_url", "The server's public URL, for [links in notifications](rules.md#links) and `$externalURL`.",
 			textValue{&r.ExternalURL, "URL", "`http://host:port/path`, or empty", checkURL}},
 		{"ruler.tenant_label", "The label that names the tenant in notifications.",
 			textValue{&r.TenantLabel, "label name", "letters, digits and `_`, or empty", checkTenantLabel}},

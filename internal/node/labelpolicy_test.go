@@ -61,7 +61,8 @@ func TestEveryRouteObeysOrRejectsALabelPolicy(t *testing.T) {
 	}).Marshal()
 	require.NoError(t, err)
 
-	withoutData := append(promql.Prefixes(), "/", "GET /{$}", "GET /ui", "GET /ui/", "GET /graph", "POST "+intake.GRPCPath)
+	withoutData := append(promql.Prefixes(), "/", "GET /{$}", "GET /ui", "GET /ui/", "GET /graph",
+		"GET /prometheus/graph", "GET /api/prom/graph", "POST "+intake.GRPCPath)
 	table := n.reloader.gateway.routes
 	var deletions []string
 	for address, routes := range map[string][]route{n.HTTPAddr(): table.publicRoutes(n.handlers.Load().writes), n.AdminAddr(): table.adminRoutes()} {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -101,6 +102,9 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 		return t.timed(t.status.interruptible(t.signed(h)), func(time.Duration) {}) // the query API notes the time
 	}
 	answers := query(t.handlers.Load().queries)
+	if t.settings.HTTP.Console && t.settings.MultiTenancy.Enabled {
+		answers = console.OpenQuery(tenancyOf(t.settings).HeaderName(), answers)
+	}
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes,
 			route{pattern: prefix, need: access.Read, handler: answers, confinable: true},
@@ -146,12 +150,16 @@ func (t *routeTable) consoleRoutes() []route {
 		return []route{{pattern: "GET /{$}", need: access.Anyone, handler: front, confinable: true}}
 	}
 	pages := console.New()
-	return []route{
+	routes := []route{
 		{pattern: "GET /{$}", need: access.Anyone, handler: pages.Welcome(front), confinable: true},
 		{pattern: "GET " + console.Path, need: access.Anyone, handler: pages, confinable: true},
 		{pattern: "GET /ui", need: access.Anyone, handler: http.HandlerFunc(pages.Enter), confinable: true},
-		{pattern: "GET /graph", need: access.Anyone, handler: http.HandlerFunc(pages.Graph), confinable: true},
 	}
+	for _, prefix := range promql.Prefixes() { // ruler.external_url may end with /prometheus
+		path := strings.TrimSuffix(prefix, promql.Prefix) + "/graph"
+		routes = append(routes, route{pattern: "GET " + path, need: access.Anyone, handler: http.HandlerFunc(pages.Graph), confinable: true})
+	}
+	return routes
 }
 
 // importRoutes returns the endpoints for samples in other formats than remote write.

@@ -89,6 +89,8 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 		Write:       s.writeResults,
 		Notify:      to,
 		ExternalURL: externalURL,
+		Console:     s.settings.HTTP.Console,
+		MultiTenant: s.settings.MultiTenancy.Enabled,
 		Served:      func(tenant string) bool { return s.settings.MultiTenancy.Enabled || tenant == quorate.AnonymousTenant },
 		Logger:      o.Logger,
 		Registerer:  o.Registry,

@@ -2,15 +2,12 @@ package ruler
 
 import (
 	"context"
-	"net/url"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/notifier"
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/quorate/quorate/internal/ruler/notify"
-	"github.com/quorate/quorate/promql"
 )
 
 // minValidity is how long an Alertmanager keeps a firing alert at least, if it hears no more of it.
@@ -37,10 +34,8 @@ func (e *evaluation) send(ctx context.Context, rule rules.Rule, alerts []*rules.
 	if err != nil {
 		return
 	}
-	link := ""
-	if base := e.ruler.config.ExternalURL; base != nil {
-		link = strings.TrimSuffix(base.String(), "/") + promql.Prefix + "/query?query=" + url.QueryEscape(rule.Query().String())
-	}
+	to := e.ruler.config.linksOf(tenant.Name)
+	source := to.source(rule.Query().String())
 	var minEnd time.Time
 	if readsSeries(rule) {
 		minEnd = time.Now().Add(minValidity)
@@ -48,7 +43,7 @@ func (e *evaluation) send(ctx context.Context, rule rules.Rule, alerts []*rules.
 	list := make([]*notifier.Alert, len(alerts))
 	for i, a := range alerts {
 		start := a.FiredAt.Truncate(time.Millisecond) // as the next node will restore it
-		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: a.Annotations, GeneratorURL: link, StartsAt: start, EndsAt: a.ValidUntil}
+		list[i] = &notifier.Alert{Labels: a.Labels, Annotations: to.withTenant(a.Annotations), GeneratorURL: source, StartsAt: start, EndsAt: a.ValidUntil}
 		if !a.ResolvedAt.IsZero() {
 			list[i].EndsAt = a.ResolvedAt
 		} else if a.ValidUntil.Before(minEnd) {

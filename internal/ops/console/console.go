@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"mime"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"sync"
@@ -133,7 +134,7 @@ func contentType(name string) string {
 func (c *Console) Welcome(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Vary", "Accept")
-		if strings.Contains(r.Header.Get("Accept"), "text/html") {
+		if wantsPage(r) {
 			redirect(w, r, "ui/")
 			return
 		}
@@ -141,8 +142,36 @@ func (c *Console) Welcome(next http.Handler) http.Handler {
 	})
 }
 
-// Graph leads to the query page. Prometheus' links to a query have this path.
-func (c *Console) Graph(w http.ResponseWriter, r *http.Request) { redirect(w, r, "ui/query") }
+// Graph leads to the query page. Prometheus' links to a query have the path /graph, which may
+// stand below a prefix of the API, as in /prometheus/graph.
+func (c *Console) Graph(w http.ResponseWriter, r *http.Request) { redirect(w, r, queryPageFrom(r)) }
+
+// queryPageFrom returns the address of the query page, relative to that of a request.
+func queryPageFrom(r *http.Request) string {
+	return strings.Repeat("../", strings.Count(r.URL.Path, "/")-1) + "ui/query"
+}
+
+// OpenQuery leads a browser from a link to an instant query of the API to the query page, if the request lacks
+// the tenant's header. Alerts had such links up to 0.5.0. The API could only reject them, while the page asks
+// for the tenant. All other requests get next.
+func OpenQuery(tenantHeader string, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet || !strings.HasSuffix(r.URL.Path, "/api/v1/query") || !wantsPage(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		parameters := r.URL.Query() // the page would drop others than the query, such as a time or a filter
+		if len(r.Header.Values(tenantHeader)) > 0 || len(parameters) != 1 || !parameters.Has("query") {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Location", queryPageFrom(r)+"?"+url.Values{"g0.expr": {parameters.Get("query")}, "g0.tab": {"1"}}.Encode())
+		w.WriteHeader(http.StatusFound)
+	})
+}
+
+// wantsPage reports whether a request is that of a browser that opens an address.
+func wantsPage(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), "text/html") }
 
 // Enter leads from the console's path without its slash to the console.
 func (c *Console) Enter(w http.ResponseWriter, r *http.Request) { redirect(w, r, "ui/") }
