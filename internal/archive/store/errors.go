@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -69,6 +70,9 @@ func (b *bucket) explain(err error) error {
 	}
 	if strings.Contains(text, http.ErrSchemeMismatch.Error()) {
 		text += "; for plain HTTP, set insecure: true"
+	}
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		text += "; name the store's CA in the options file, as http_config: {tls_config: {ca_file: FILE}}"
 	}
 	denied := status == http.StatusUnauthorized || status == http.StatusForbidden || code == "ExpiredToken" || code == "InvalidToken"
 	switch source, missing := b.service.credentialsOrigin(); {
