@@ -51,6 +51,7 @@ type ctlCommand struct {
 // ctlFlags select the node to ask and the output format. They may stand before or after the command.
 type ctlFlags struct {
 	tokenFlag
+	tlsFlags
 
 	URL    baseURL `name:"url" default:"http://127.0.0.1:9242" placeholder:"URL" help:"The admin listener of any node (default ${default})."`
 	Output string  `name:"output" short:"o" enum:"table,json" default:"table" placeholder:"FORM" help:"Output format: table or json (default ${default})."`
@@ -60,8 +61,9 @@ type ctlFlags struct {
 type adminFlags struct {
 	ctlFlags `kong:"-"`
 
-	token string // empty if there is none
-	body  []byte // of the request, if it has one
+	client *http.Client
+	token  string // empty if there is none
+	body   []byte // of the request, if it has one
 	// patient means that the request may take any time.
 	patient bool
 }
@@ -71,7 +73,11 @@ type inheritor interface{ inherit(ctlFlags) error }
 
 func (f *adminFlags) inherit(from ctlFlags) (err error) {
 	f.ctlFlags = from
-	f.token, err = from.readToken(from.URL)
+	if f.token, err = from.readToken(from.URL); err != nil {
+		return err
+	}
+	connection, err := from.readTLS()
+	f.client = connection.Client()
 	return err
 }
 
@@ -81,7 +87,7 @@ func (f *adminFlags) send(ctx context.Context, method string, target *url.URL) (
 	if err != nil {
 		return nil, err
 	}
-	return httpclient.New(nil).Do(req)
+	return f.client.Do(req)
 }
 
 // get requests data.
@@ -141,7 +147,7 @@ func (f *adminFlags) exchange(ctx context.Context, method, path string, paramete
 	case err == nil:
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return adminAnswer{}, fmt.Errorf("%w: no node has its admin listener there; set --url to another one (with --cluster.local they are 127.0.0.1:9242, 9252, 9262 and so on)", err)
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, errors.Is(err, httpclient.ErrTLS):
 		return adminAnswer{}, err
 	default: // perhaps the port between nodes, or a listener with TLS
 		return adminAnswer{}, fmt.Errorf("%w: if this is not an admin listener, %s", err, nameAdminListener)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
@@ -89,7 +90,7 @@ func (c *ctlNodesOkToStop) ask(ctx context.Context, p process) (verdict admin.St
 	}
 	answer, err := c.exchange(ctx, method, "nodes/ok-to-stop", given(map[string]string{"node": c.Node}))
 	if err != nil {
-		return verdict, true, err // the node may be restarting
+		return verdict, !errors.Is(err, httpclient.ErrTLS), err // the node may be restarting
 	}
 	if answer.isUnknown() {
 		return verdict, false, fmt.Errorf("%s does not know ok-to-stop: its version is too old (docs/upgrading.md), or it is no admin listener", c.URL.Host)

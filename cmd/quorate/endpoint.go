@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -14,15 +15,29 @@ import (
 // endpointFlags select the server that a tool uses.
 type endpointFlags struct {
 	tokenFlag
+	tlsFlags
 
 	URL          baseURL `name:"url" default:"http://127.0.0.1:9240" placeholder:"URL" help:"The server (default ${default}). A user and password in it are sent as basic authentication."`
 	Tenant       string  `name:"tenant" placeholder:"NAME" help:"The tenant. Required with multi-tenancy, otherwise ignored."`
 	TenantHeader string  `name:"tenant-header" default:"X-Scope-OrgID" placeholder:"HEADER" help:"The header for the tenant (default ${default})."`
+
+	// sourceClient is for servers other than --url. It trusts the same CAs, and has no client certificate.
+	sourceClient *http.Client
 }
 
+// endpoint returns the server of --url, and sets sourceClient. Call it only once, because the files may be pipes.
 func (f *endpointFlags) endpoint() (interchange.Endpoint, error) {
 	token, err := f.readToken(f.URL)
-	return interchange.Endpoint{URL: f.URL.url(), Token: token, Tenant: f.Tenant, TenantHeader: f.TenantHeader}, err
+	if err != nil {
+		return interchange.Endpoint{}, err
+	}
+	connection, err := f.readTLS()
+	if err != nil {
+		return interchange.Endpoint{}, err
+	}
+	connection.DisableCompression = true // bodies are already compressed with snappy
+	f.sourceClient = connection.SourceClient()
+	return interchange.Endpoint{URL: f.URL.url(), Token: token, Tenant: f.Tenant, TenantHeader: f.TenantHeader, Client: connection.Client()}, nil
 }
 
 // baseURL is the URL of a listener. The default scheme is http.

@@ -25,6 +25,7 @@ quorate serve --restore.from=file:///mnt/archive --restore.point=42-5f1c09a2 --r
 quorate import /var/lib/prometheus --add-label=cluster=eu
 quorate import http://127.0.0.1:9090 --match='{job="node"}' --from=2026-12-01 --to=2026-12-21
 quorate import thanos-blocks --replica-label=replica --tenant=acme --token-file=write.token
+quorate import /var/lib/prometheus --url=https://quorate.example.com:9240 --ca-file=ca.pem --cert-file=me.pem --key-file=me.key
 quorate import corrected-blocks --replace --admin-url=http://127.0.0.1:9242
 quorate import s3://metrics/quorate --options-file=s3.yml --before=2026-12-21T08:00:00Z
 quorate import file:///mnt/archive --backup=before-upgrade --source-tenant=acme --tenant=acme-copy
@@ -33,6 +34,7 @@ quorate import old-data/sets --metadata=meta.dump --tenant-id=1 --tenant=acme
 
 quorate export --from=2026-12-01 --to=2026-12-21 --output=blocks
 quorate export --from=2026-12-01 --to=2026-12-21 --output=blocks --match='{job="node"}' --tenant=acme --token-file=read.token
+quorate export --from=2026-12-01 --to=2026-12-21 --output=blocks --url=https://quorate.example.com:9240 --ca-file=ca.pem --cert-file=me.pem --key-file=me.key
 
 quorate verify /var/lib/quorate
 quorate archive list file:///mnt/archive
@@ -47,6 +49,7 @@ quorate version
 
 quorate ctl status
 quorate ctl status --url=https://quorate.example.com:9240 --token-file=admin.token
+quorate ctl status --url=https://quorate.example.com:9240 --ca-file=ca.pem --cert-file=me.pem --key-file=me.key
 quorate ctl ready
 quorate ctl recover --lost=node-1,node-2
 quorate ctl recover --set=12

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/testing/testcerts"
 )
 
 func rootCommand(t *testing.T) *kong.Node {
@@ -42,6 +43,9 @@ func TestEveryCommandAndFlagHasAnExample(t *testing.T) {
 func TestEveryExampleIsParsed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("admin.token", []byte("qrt_"+strings.Repeat("a1", 20)), 0o600))
+	ca := testcerts.NewCA(t)
+	testcerts.WriteCertificates(t, "ca.pem", ca)
+	ca.Issue(t, "me").Write(t, "me.pem", "me.key")
 	for example := range strings.SplitSeq(examples, "\n") {
 		if example == "" {
 			continue

@@ -1,5 +1,6 @@
 // Package httpclient is the HTTP client of ctl, import and export. It decides which redirects a request
-// and its token follow, and explains the others. Forwarders share its rule for redirects.
+// and its token follow and who gets the client certificate, and explains failures of TLS and redirects.
+// Forwarders share its rule for redirects.
 package httpclient
 
 import (
