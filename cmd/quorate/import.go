@@ -151,7 +151,7 @@ func (c *importCommand) sources() (paths []string, servers []interchange.Endpoin
 		if err := from.UnmarshalText([]byte(text)); err != nil {
 			return nil, nil, err
 		}
-		servers = append(servers, interchange.Endpoint{URL: from.url(), Tenant: cmp.Or(c.SourceTenant, c.Tenant)})
+		servers = append(servers, interchange.Endpoint{URL: from.url(), Tenant: cmp.Or(c.SourceTenant, c.Tenant), Client: c.sourceClient})
 	}
 	return paths, servers, nil
 }

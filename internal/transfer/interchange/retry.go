@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
@@ -30,7 +31,7 @@ type retrier struct {
 
 // do calls attempt until it succeeds, fails permanently, or patience ends. A
 // StatusError is temporary depending on its code; any other error is temporary unless
-// it wraps errPermanent.
+// it wraps errPermanent or httpclient.ErrTLS.
 func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) error {
 	begin, backoff := time.Now(), waiting.Backoff{First: firstPause, Most: mostPause}
 	for {
@@ -39,7 +40,7 @@ func (r *retrier) do(ctx context.Context, attempt func(context.Context) error) e
 			return errors.Join(ctx.Err(), err)
 		}
 		var status *StatusError
-		if errors.Is(err, errPermanent) || errors.As(err, &status) && !status.isTemporary() {
+		if errors.Is(err, errPermanent) || errors.Is(err, httpclient.ErrTLS) || errors.As(err, &status) && !status.isTemporary() {
 			return err
 		}
 		wait := backoff.Next()
