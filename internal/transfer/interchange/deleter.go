@@ -102,6 +102,9 @@ func (d *deleter) take() uint64 {
 func (d *deleter) check(ctx context.Context) error {
 	var status *StatusError
 	deletes, err := d.ask(ctx, d.admin, d.writing, deletePath, nil)
+	if errors.As(err, &status) && status.Code == http.StatusUnauthorized {
+		return fmt.Errorf("delete at %s: %w%s", d.admin.name(), err, hint(err))
+	}
 	if !errors.As(err, &status) || status.Code != http.StatusBadRequest {
 		if err == nil {
 			err = errors.New("the server accepts deletions without a selector")

@@ -364,6 +364,7 @@ func TestImportNamesWhatIsWrongWithTheServer(t *testing.T) {
 		"no login":        {func(w http.ResponseWriter) { http.Error(w, "who?", http.StatusUnauthorized) }, "USER:PASSWORD"},
 		"too large":       {func(w http.ResponseWriter) { http.Error(w, "big", http.StatusRequestEntityTooLarge) }, "--batch-samples"},
 		"version 1 alone": {func(w http.ResponseWriter) { http.Error(w, "v1", http.StatusUnsupportedMediaType) }, "remote write 2.0"},
+		"a port with TLS": {func(w http.ResponseWriter) { http.Error(w, "no TLS", http.StatusBadRequest) }, "no TLS"},
 		"no counts":       {func(w http.ResponseWriter) { w.WriteHeader(http.StatusNoContent) }, "does not support remote write 2.0"},
 		"wrong counts": {func(w http.ResponseWriter) {
 			w.Header().Set(headerFloats, "1")
@@ -375,7 +376,7 @@ func TestImportNamesWhatIsWrongWithTheServer(t *testing.T) {
 				c.answer(w)
 				return true
 			}}
-			_, err := Import(t.Context(), ImportConfig{Endpoint: r.endpoint(), Paths: blocks[1:2]})
+			_, err := Import(t.Context(), ImportConfig{Endpoint: r.endpoint(), Paths: blocks[1:2], ContinueOnError: true})
 			if err == nil || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "http://receiver") {
 				t.Errorf("the error is %v, want %q", err, c.says)
 			}

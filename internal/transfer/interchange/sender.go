@@ -103,7 +103,7 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 	}
 	o, sent := outcome{written: written, rewrites: resp.Header.Get(writepath.RewritesHeader) != ""}, r.counts
 	switch {
-	case resp.StatusCode == http.StatusBadRequest:
+	case resp.StatusCode == http.StatusBadRequest && (counted || s.stored): // without counts, it is no verdict on samples
 		o.refusal = statusError(resp)
 		if written.floats > sent.floats || written.histograms > sent.histograms {
 			return o, fmt.Errorf("%w: the server reports %+v of %+v as written", errPermanent, written, sent)
