@@ -27,9 +27,15 @@ func otlpFromJSON(body []byte, take func(int64) error) ([]byte, error) {
 	if err := take(2*int64(len(body)) + jsonMessageBytes*int64(messages) + jsonValueBytes*int64(values)); err != nil {
 		return nil, err
 	}
-	request := pmetricotlp.NewExportRequest()
+	request, size := pmetricotlp.NewExportRequest(), len(body)
+	if bytes.Contains(body, []byte("null")) {
+		if err := take(int64(size)); err != nil {
+			return nil, err
+		}
+		body = withoutNulls(body)
+	}
 	if err := request.UnmarshalJSON(body); err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "body of %d bytes is no valid ExportMetricsServiceRequest in %s: %w", len(body), jsonType, err)
+		return nil, quorate.Errorf(quorate.Invalid, "body of %d bytes is no valid ExportMetricsServiceRequest in %s: %w", size, jsonType, err)
 	}
 	return request.MarshalProto()
 }
@@ -51,7 +57,7 @@ func surveyJSON(body []byte) (messages, values int, err error) {
 				return 0, 0, otlp.ErrNesting
 			}
 			fallthrough
-		case 'n': // null is decoded as an empty message
+		case 'n': // null may become an empty message
 			if messages++; messages > otlp.MaxMessages {
 				return 0, 0, otlp.ErrMessages
 			}

@@ -389,6 +389,7 @@ func FuzzOTLP(f *testing.F) {
 	}
 	f.Add(protobuf, false)
 	f.Add(json, true)
+	f.Add(jsonRequest(`null,{"name":null,"histogram":{"dataPoints":[{"bucketCounts":[null],"explicitBounds":[null,null,null]},null]}}`), true)
 	f.Fuzz(func(t *testing.T, body []byte, isJSON bool) {
 		media := "application/x-protobuf"
 		if isJSON {
