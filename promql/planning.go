@@ -48,7 +48,7 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 		return nil, err
 	}
 	steps := int(millisBetween(p.statement.Start, p.statement.End)/max(millis(p.statement.Interval), 1)) + 1
-	counted := countedQuerier{q, p.share, steps}
+	counted := countedQuerier{q, p.share, steps, p.starts}
 	if err = p.run(p.ctx, counted); errors.Is(err, plan.ErrLeftToEngine) {
 		p.share.again()
 		return counted, nil
@@ -120,8 +120,9 @@ func sourceOf(ctx context.Context, q storage.Querier) (_ plan.Source, partition 
 // countedQuerier reserves memory for the series that the engine reads.
 type countedQuerier struct {
 	storage.Querier
-	share *share
-	steps int
+	share  *share
+	steps  int
+	starts bool // the engine reads start timestamps
 }
 
 // Select returns series.
@@ -130,7 +131,11 @@ func (q countedQuerier) Select(ctx context.Context, sorted bool, hints *storage.
 	if hints != nil && hints.Step > 0 {
 		steps = q.steps
 	}
-	return &countedSet{SeriesSet: q.Querier.Select(ctx, sorted, hints, matchers...), share: q.share, steps: steps}
+	set := q.Querier.Select(ctx, sorted, hints, matchers...)
+	if q.starts {
+		set = withRealStarts(set, hints)
+	}
+	return &countedSet{SeriesSet: set, share: q.share, steps: steps}
 }
 
 // lentQuerier is the querier of a query, for one of its fallbacks.

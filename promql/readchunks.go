@@ -51,6 +51,9 @@ func chunkFormOf(r *http.Request) (chunkForm, error) {
 // chunkQuerier opens a querier with the requested kind of chunks.
 func (r reading) chunkQuerier(ctx context.Context, mint, maxt int64) (storage.ChunkQuerier, error) {
 	if r.chunks == anyChunks {
+		if _, l := limitsOf(ctx); l.StartTimestamps {
+			return r.resolvedChunks(ctx, mint, maxt, l.HasDeltas)
+		}
 		return r.storedChunks(ctx, mint, maxt)
 	}
 	q, err := r.querier(ctx, mint, maxt)

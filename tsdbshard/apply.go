@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
@@ -274,13 +275,19 @@ func (w *batchWriter) judgeSample(section wire.Section, row int, ref uint32, new
 		w.st.lifetimes.addSample(ref, s.time)
 		w.noteLate(w.batch.NumberOf(section, row))
 		return late
-	case s.bits == newest.bits && startsAgree(s.start, newest.start) && s.kind == newest.kind:
-		w.result.Duplicates++
-		w.result.Skipped = append(w.result.Skipped, w.batch.NumberOf(section, row))
+	case s.bits != newest.bits || s.kind != newest.kind || !deltamark.Agree(s.start, newest.start):
+		w.refuse(section, row, wire.RowConflict)
+		return refused
+	case deltamark.OfTwoSenders(s.start, newest.start):
+		// This is another increment, and it is lost. But two collectors that add attributes to the same point look
+		// alike, so the request must not fail. FindRepeats counts the sample as a late conflict.
+		w.noteLate(w.batch.NumberOf(section, row))
+		w.result.Discarded = append(w.result.Discarded, w.batch.NumberOf(section, row))
 		return duplicate
 	}
-	w.refuse(section, row, wire.RowConflict)
-	return refused
+	w.result.Duplicates++
+	w.result.Skipped = append(w.result.Skipped, w.batch.NumberOf(section, row))
+	return duplicate
 }
 
 // noteLate lists a late sample in the result. If a request was overtaken, its other samples are late too.
@@ -290,9 +297,6 @@ func (w *batchWriter) noteLate(n wire.SampleNumber) {
 	}
 	w.result.Late = append(w.result.Late, n)
 }
-
-// startsAgree reports whether two start times can be those of one sample. Remote write 1.0 has none.
-func startsAgree(a, b int64) bool { return a == b || a == 0 || b == 0 }
 
 func (w *batchWriter) inBounds(section wire.Section, row int, t int64) bool {
 	if w.st.bounds.Range.Contains(t) {

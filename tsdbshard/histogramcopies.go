@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -62,7 +63,10 @@ func (v *View) hasHistogram(g *gatherer, ref uint32, b *wire.Batch, row int) (bo
 		return false, err
 	}
 	stored, err := g.merge(nil, parts)
-	return slices.ContainsFunc(stored, func(s sample) bool { return s.T == sent.T && startsAgree(s.ST, sent.ST) && equalHistograms(&s, &sent) }), err
+	isCopy := func(s sample) bool {
+		return s.T == sent.T && deltamark.Agree(s.ST, sent.ST) && equalHistograms(&s, &sent)
+	}
+	return slices.ContainsFunc(stored, isCopy), err
 }
 
 // equalHistograms reports whether two samples are histograms that differ only in what depends on the others in

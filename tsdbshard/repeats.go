@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -213,10 +214,12 @@ func (f *repeatFinder) compare(rows []candidate) {
 }
 
 // isCopy reports whether a sample of the batch has the value and the start time of a stored one. A delta with
-// another start time is another increment, also if its value is equal.
+// another start time or sender is another increment, also if its value is equal.
 func (f *repeatFinder) isCopy(n wire.SampleNumber, stored *sample) bool {
 	section, row := f.batch.RowOf(n)
-	hasStart := func(starts []int64) bool { return len(starts) == 0 || startsAgree(starts[row], stored.ST) }
+	hasStart := func(starts []int64) bool {
+		return len(starts) == 0 || deltamark.Agree(starts[row], stored.ST) && !deltamark.OfTwoSenders(starts[row], stored.ST)
+	}
 	if section == wire.SectionFloats {
 		return stored.H == nil && stored.FH == nil && math.Float64bits(stored.V) == math.Float64bits(f.batch.Values[row]) && hasStart(f.batch.StartTimestamps)
 	}

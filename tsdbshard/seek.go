@@ -5,6 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/chunk"
@@ -144,7 +145,7 @@ func (r *stateReader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
 func (r *stateReader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
 	if r.starts = r.starts[:0]; to.NeedsStarts() {
 		start, ok := c.OneStart()
-		if !ok {
+		if !ok || deltamark.IsMarked(start) {
 			return r.readStarted(c, pieces, to)
 		}
 		r.starts = append(r.starts, start)

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
-// readStarted is readChunk for a chunk whose start timestamps differ.
+// readStarted is readChunk for a chunk whose start timestamps differ, or are those of deltas.
 func (r *stateReader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
 	if err := r.decodeAll(c); err != nil {
 		return err

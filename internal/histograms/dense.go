@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/internal/deltamark"
 )
 
 // Buckets are dense if they are one array without gaps. Histograms of any layout are added to them
@@ -63,9 +65,10 @@ func (s Scale) Matches(other Scale) bool {
 	return s.Equal(other)
 }
 
-// IsNextDelta reports whether a row and the one before are deltas that count separate times.
+// IsNextDelta reports whether a row and the one before are deltas that count separate events: by their times, or by a mark.
 func (t *Table) IsNextDelta(row int) bool {
-	return t.IsDelta(row) && t.IsDelta(row-1) && t.Rows[row].Start >= t.Times[row-1]
+	start := t.Rows[row].Start
+	return t.IsDelta(row) && t.IsDelta(row-1) && (start >= t.Times[row-1] || deltamark.IsMarked(start))
 }
 
 // IsDelta reports whether a row is a gauge with a known start, as OpenTelemetry's deltas are.

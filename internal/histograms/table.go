@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/deltamark"
 )
 
 // The positions of the numbers of a row. The positive and then the negative buckets follow the totals.
@@ -203,10 +205,13 @@ func (t *Table) Continues(row int) bool {
 }
 
 // IsSameCounter reports whether a row and the one before are of a counter that has kept its scale
-// and was not reset. With starts, it must also have kept its start timestamp.
+// and was not reset. With starts, it must also have kept its start timestamp, which is not that of a delta.
 func (t *Table) IsSameCounter(row int, starts bool) bool {
 	now, before := &t.Rows[row], &t.Rows[row-1]
-	return now.Hint != histogram.GaugeType && before.Hint != histogram.GaugeType && (!starts || now.Start == before.Start) &&
+	if starts && (now.Start != before.Start || deltamark.IsMarked(now.Start)) {
+		return false
+	}
+	return now.Hint != histogram.GaugeType && before.Hint != histogram.GaugeType &&
 		(now.Hint == histogram.NotCounterReset || t.Continues(row))
 }
 

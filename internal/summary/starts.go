@@ -3,6 +3,7 @@ package summary
 import (
 	"github.com/prometheus/prometheus/model/value"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -23,14 +24,14 @@ const (
 	// Cumulative starts change only where the value falls, and then not to a time before the
 	// previous sample. So the falls are all resets. A series without starts has this kind too.
 	Cumulative
-	// Deltas each have a start before their own time, and not before the previous sample. So all
-	// samples are resets.
+	// Deltas each have a start before their own time, which is marked or not before the previous
+	// sample. So all samples are resets.
 	Deltas
 )
 
 // SetOneStart sets the starts of a day without Restarts from any of its chunks.
 func (d *Day) SetOneStart(c *chunk.Chunk) {
-	if start, ok := c.OneStart(); ok && !d.Restarts {
+	if start, ok := c.OneStart(); ok && !d.Restarts && !deltamark.IsMarked(start) {
 		d.Starts = Starts{Cumulative, start, start}
 	}
 }
@@ -81,6 +82,8 @@ func (s *startsSurvey) add(times, starts []int64, values []float64) {
 			continue
 		case !s.begun:
 			s.begun, s.first = true, start
+		case deltamark.IsMarked(start):
+			s.cumulative = false
 		default:
 			s.cumulative = s.cumulative && (start == s.start || start >= s.time && v < s.value)
 			s.deltas = s.deltas && start >= s.time

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testsize"
@@ -102,6 +103,20 @@ type startedMetric struct {
 	starts []int64
 }
 
+// mark marks the starts as those of deltas, after it has moved them back, and perhaps made all of them equal.
+func (m startedMetric) mark(back int64, kept bool) {
+	first := m.starts[0]
+	for i, start := range m.starts {
+		if start == 0 { // a stale marker
+			continue
+		}
+		if kept {
+			start = first
+		}
+		m.starts[i] = deltamark.Mark(start-back, deltamark.UnknownSender)
+	}
+}
+
 func (h *longHistory) writeStarted(t *testing.T, m startedMetric) {
 	t.Helper()
 	request := (&sent{metrics: []metric{m.metric}}).request()
@@ -123,6 +138,9 @@ func (h *longHistory) writeStartedSeries(t *testing.T) (late func(*testing.T)) {
 		i := h.rng.IntN(len(m.floats))
 		if s == 12 {
 			name, m.starts[i] = "shared_total", 7
+		}
+		if s%4 == 1 {
+			m.mark(pick(h.rng, 0, 2*hour), s%8 == 1)
 		}
 		m.labels = labels.FromStrings("__name__", name, "inst", fmt.Sprint(s), "job", fmt.Sprint(s%3))
 		if s < 4 {

@@ -293,10 +293,10 @@ func (e *Evaluator) finishWith(operations []Operation, first int, row []float64)
 }
 
 // look reports whether there are stale markers. If not, it has recorded the counter resets, unless
-// the starts differ.
+// the starts may make some.
 func (e *Evaluator) look(values []float64, unmarked bool) (stale bool) {
 	e.resets, e.passed = e.resets[:0], 0
-	if !e.plan.Function.listsResets() || len(values) < 2 || len(e.starts) > 1 {
+	if !e.plan.Function.listsResets() || len(values) < 2 || e.starts.mayRestart() {
 		return !unmarked && Present(values) < len(values)
 	}
 	for i := 1; i < len(values); i++ {

@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/internal/deltamark"
 )
 
 // rareWindow is the scratch space for a window in Prometheus' form.
@@ -58,14 +60,18 @@ func (h *histogramEvaluator) setPoints() error {
 	if err := cmp.Or(emptyFor(&w.views, rows, h.room), emptyFor(&w.points, points, h.room), emptyFor(&w.starts.Histograms, points, h.room)); err != nil {
 		return err
 	}
+	start := deltamark.Start(t.Rows[h.first].Start, t.Times[h.first])
 	for row := h.first; row <= h.last; row++ {
+		if row > h.first {
+			start = deltamark.Resolve(start, t.Times[row-1], t.Rows[row].Start, t.Times[row])
+		}
 		copies := uint32(1)
 		if w.views = append(w.views, h.view(row)); extrapolates {
 			copies += t.Rows[row].Skipped // only their number matters
 		}
 		for range copies {
 			w.points = append(w.points, upstream.HPoint{T: t.Times[row], H: &w.views[row-h.first]})
-			w.starts.Histograms = append(w.starts.Histograms, t.Rows[row].Start)
+			w.starts.Histograms = append(w.starts.Histograms, start)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/histograms"
 )
 
@@ -264,7 +265,7 @@ func (h *histogramSeries) numberAt(step int) float64 {
 	case Timestamp:
 		return float64(h.table.Times[last]) / 1000
 	case StartTimestamp:
-		return float64(h.table.Rows[last].Start) / 1000
+		return float64(deltamark.Start(h.table.Rows[last].Start, h.table.Times[last])) / 1000
 	case CountOverTime:
 		return float64(h.samplesIn(first, last))
 	case PresentOverTime:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/histograms"
 )
 
@@ -282,7 +283,7 @@ func (h *histogramEvaluator) factorAt(step int, count float64) float64 {
 	began := t.Times[h.first]
 	x := extent{began - p.WindowOf(step).After, t.Times[h.last] - began, int32(h.samplesIn(h.first+1, h.last))}
 	if h.startsAt(step) {
-		return p.startedFactor(x, began-t.Rows[h.first].Start)
+		return p.startedFactor(x, began-deltamark.Start(t.Rows[h.first].Start, began))
 	}
 	if first := t.Total(h.first, histograms.Count); !beganBefore(first, count, x.gaps) {
 		return p.factor(x, first, count)

@@ -1,5 +1,7 @@
 package kernel
 
+import "github.com/quorate/quorate/internal/deltamark"
+
 // Starts is a column of start timestamps that may end early: its last one also holds for all later
 // samples. So most counters have one, and a series without any has none.
 type Starts []int64
@@ -11,6 +13,9 @@ func (s Starts) At(row int) int64 {
 	}
 	return s[min(row, len(s)-1)]
 }
+
+// mayRestart reports whether a start may make a counter reset. That of a delta does even if it stays the same.
+func (s Starts) mayRestart() bool { return len(s) > 1 || deltamark.IsMarked(s.At(0)) }
 
 // Set sets the start of a sample and of all later ones. The rows of its calls must ascend.
 func (s *Starts) Set(row int, start int64) {
@@ -57,7 +62,7 @@ func (c *Columns) setToStarts(of *Columns) {
 	*c = Columns{Times: of.Times, Values: resized(c.Values, len(of.Values)), Unmarked: of.Unmarked, Run: of.Run}
 	for i, v := range of.Values {
 		if c.Values[i] = v; !IsMissing(v) {
-			c.Values[i] = float64(of.Starts.At(i)) / 1000
+			c.Values[i] = float64(deltamark.Start(of.Starts.At(i), of.Times[i])) / 1000
 		}
 	}
 }

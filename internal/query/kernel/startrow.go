@@ -4,22 +4,27 @@ import (
 	"math"
 	"slices"
 	"sort"
+
+	"github.com/quorate/quorate/internal/deltamark"
 )
 
 // A start timestamp changes only the windows that begin before it. Later ones are evaluated as if
-// there were none, and for most counters these are all.
+// there were none, and for most counters these are all. A marked one changes every window with its sample.
 
 // startedSteps returns how many of the first windows depend on the starts, of which there are some.
-// If they differ, it sets the resets.
+// If they may restart, it sets the resets.
 func (e *Evaluator) startedSteps(times []int64, values []float64) int {
 	p, ws := e.plan, &e.windows
 	switch {
 	case len(ws.to) == 0:
 		return 0
-	case len(e.starts) > 1:
+	case e.starts.mayRestart():
 		e.findRestarts(times, values)
 	case !p.Function.listsResets():
 		return 0
+	}
+	if slices.ContainsFunc(e.starts, deltamark.IsMarked) {
+		return len(ws.to)
 	}
 	latest := slices.Max(e.starts)
 	return sort.Search(len(ws.to), func(i int) bool { return p.WindowOf(ws.first+i).After >= latest })
@@ -119,7 +124,7 @@ func (x extent) staysPositive(first, increase float64) bool {
 // the increase since that sample.
 func (p *Plan) startedRate(w Slice, x extent, start int64, first, increase float64) float64 {
 	if at := w.After + x.toStart; startsWithin(w, start, at) {
-		return (increase + first) * p.startedFactor(x, at-start)
+		return (increase + first) * p.startedFactor(x, at-deltamark.Start(start, at))
 	}
 	return increase * p.factor(x, first, increase)
 }

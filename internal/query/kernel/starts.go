@@ -1,8 +1,11 @@
 package kernel
 
+import "github.com/quorate/quorate/internal/deltamark"
+
 // A sample's start timestamp says since when its value was counted; 0 means that it has none. A
 // cumulative counter keeps its start until it restarts, and each delta has a new one. The rules
-// below are those of Prometheus' use-start-timestamps.
+// below are those of Prometheus' use-start-timestamps. For the marked start of a delta, they give
+// what Prometheus gives for deltamark.Resolve of it.
 
 // isKnownStart reports whether a start lies before its sample. OpenTelemetry sends the sample's own
 // time if it does not know the start.
@@ -12,6 +15,9 @@ func isKnownStart(start, time int64) bool { return start != 0 && start < time }
 // isStartTimestampReset). A start at the very time of that sample has two meanings: after a known
 // start it is the next delta, and after an unknown one the same counter goes on.
 func restarted(prevStart, prevTime, start, time int64) bool {
+	if deltamark.IsMarked(start) {
+		return true
+	}
 	if start == prevStart || !isKnownStart(start, time) {
 		return false
 	}
@@ -21,12 +27,13 @@ func restarted(prevStart, prevTime, start, time int64) bool {
 // overlaps reports whether a new start lies before the previous sample, as when two senders write
 // one series, or a sender begins to send starts. Prometheus' rate and increase then warn (checkStartTimeOverlap).
 func overlaps(prevStart, prevTime, start int64) bool {
-	return start != prevStart && start != 0 && start < prevTime
+	return start != prevStart && start != 0 && start < prevTime && !deltamark.IsMarked(start)
 }
 
 // startsWithin reports whether the first sample of a window was counted from zero within it. Its
 // whole value then belongs to the increase, even if it is the only sample.
 func startsWithin(w Slice, start, time int64) bool {
+	start = deltamark.Start(start, time)
 	return start > w.After && isKnownStart(start, time)
 }
 

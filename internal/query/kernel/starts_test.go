@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/query/workers"
 )
 
@@ -135,6 +136,53 @@ func TestMergedStatesWithStartsHavePrometheusBits(t *testing.T) {
 			got, all := mergedRow(t, rng, p, c, 60*unit)
 			require.Equal(t, bitsOf(want), bitsOf(got), "%s, round %d", name, round)
 			require.Len(t, slices.DeleteFunc(notes, func(n Notes) bool { return n == 0 }), int(all.Overlaps()), "%s, round %d", name, round)
+		}
+	}
+}
+
+// markedCase returns deltas that keep their start, overlap or pause, beside some other samples. It also returns them
+// with the starts that Prometheus gets.
+func markedCase(rng *rand.Rand, f Function, unit int64) (p *Plan, marked, resolved *Columns) {
+	const later = 1000 * LongWindow // marks need times after 1970
+	p, marked = startedCase(rng, f, unit)
+	p.Start, p.End = p.Start+later, p.End+later
+	for i := range marked.Times {
+		marked.Times[i] += later
+	}
+	setWholeNumbers(rng, marked)
+	resolved = &Columns{Times: marked.Times, Values: marked.Values}
+	kept, plain := rng.IntN(2) == 0, rng.IntN(3)*rng.IntN(len(marked.Times))/2
+	lastStart, lastTime := int64(1), int64(2)
+	for i, at := range marked.Times {
+		start := marked.Times[0] - unit
+		if !kept {
+			start = at - 1 - rng.Int64N(6*unit)
+		}
+		if i >= plain && !IsMissing(marked.Values[i]) {
+			start = deltamark.Mark(start, deltamark.UnknownSender)
+		}
+		marked.Starts.Set(i, start)
+		resolved.Starts.Set(i, deltamark.Resolve(lastStart, lastTime, start, at))
+		if !IsMissing(marked.Values[i]) {
+			lastStart, lastTime = resolved.Starts.At(i), at
+		}
+	}
+	return p, marked, resolved
+}
+
+func TestMarkedDeltasHavePrometheusBitsOfResolvedOnes(t *testing.T) {
+	for name, f := range startedFunctions {
+		rng := rand.New(rand.NewPCG(uint64(f), 5))
+		for round := range 500 {
+			unit := []int64{500, LongWindow / 4}[round%2]
+			p, marked, resolved := markedCase(rng, f, unit)
+			want, _, _ := upstreamRow(name, p, resolved)
+			got := slices.Repeat([]float64{Missing()}, p.Steps())
+			first, row, _ := NewEvaluator(t.Context(), p).Row(marked)
+			copy(got[first:], row)
+			require.Equal(t, bitsOf(want), bitsOf(got), "%s, round %d", name, round)
+			got, _ = mergedRow(t, rng, p, marked, 60*unit)
+			require.Equal(t, bitsOf(want), bitsOf(got), "states of %s, round %d", name, round)
 		}
 	}
 }

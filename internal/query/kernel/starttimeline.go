@@ -120,7 +120,7 @@ func (t *Timeline) AddDeltas(first, last int64, n int, firstValue, lastValue flo
 	t.add(first, last, firstValue, lastValue, uint32(n), events)
 }
 
-// addStarted is AddValues for samples whose starts differ.
+// addStarted is AddValues for samples whose starts may make resets.
 func (t *Timeline) addStarted(times []int64, values []float64, starts Starts) {
 	last, events, lists := len(times)-1, uint32(0), t.function.listsResets()
 	t.SetStarts(starts[0], starts.At(last))

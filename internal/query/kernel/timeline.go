@@ -169,7 +169,7 @@ func (t *Timeline) AddSamples(times []int64, values []float64, starts Starts) {
 		case n > 1 && t.function.takesLastTwo():
 			t.SetStarts(starts.At(n-2), starts.At(n-1))
 			t.AddEnds(times[n-2], times[n-1], n, values[n-2], values[n-1])
-		case n > 0 && len(starts) > 1:
+		case n > 0 && starts.mayRestart():
 			t.addStarted(times[:n], values[:n], starts)
 		case n > 0:
 			t.SetStarts(starts.At(0), starts.At(0))

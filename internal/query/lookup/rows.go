@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -146,10 +147,9 @@ func (c *comparison) seriesHasSamples(position int, stored chunkenc.Iterator) bo
 	return true
 }
 
-// equals reports whether the sample has the value and the start of the one at an iterator. Remote
-// write 1.0 has no start times, so a missing one agrees with any.
+// equals reports whether the sample has the value, the start and the sender of the one at an iterator.
 func (s Sample) equals(stored chunkenc.Iterator, kind chunkenc.ValueType) bool {
-	if start := stored.AtST(); start != 0 && s.Start != 0 && start != s.Start {
+	if start := stored.AtST(); !deltamark.Agree(start, s.Start) || deltamark.OfTwoSenders(start, s.Start) {
 		return false
 	}
 	if kind == chunkenc.ValFloat {

@@ -1,0 +1,73 @@
+package deltamark
+
+import "github.com/quorate/quorate"
+
+// Format is the first format in which every node knows marks.
+const Format quorate.Format = 17
+
+// A marked start is the real one minus (2 + sender) << timeBits. The highest lies before the year 1413.
+const (
+	timeBits  = 44 // milliseconds until the year 2527
+	timeMask  = 1<<timeBits - 1
+	maxSender = 1<<10 - 1
+)
+
+// Sender tells apart the processes that write one series. Two of them get the same number once in 1023 cases.
+type Sender uint16
+
+// UnknownSender may be any process.
+const UnknownSender Sender = 0
+
+// SenderOf returns the Sender for a hash of what identifies a process. All nodes must compute the same hash.
+func SenderOf(hash uint64) Sender { return Sender(1 + hash%maxSender) }
+
+// Mark returns the marked form of a delta's start (ms). A start that is not between 1970 and 2527 stays as it is.
+func Mark(start int64, by Sender) int64 {
+	if start <= 0 || start > timeMask {
+		return start
+	}
+	return start - (2+int64(by))<<timeBits
+}
+
+// IsMarked reports whether a stored start is that of a delta.
+func IsMarked(stored int64) bool {
+	return stored < -1<<timeBits && stored >= -(2+maxSender)<<timeBits
+}
+
+// Start returns the real start of a sample at a time. That of a delta always lies before the time.
+func Start(stored, time int64) int64 {
+	if !IsMarked(stored) {
+		return stored
+	}
+	return min(stored&timeMask, time-1)
+}
+
+// Agree reports whether two stored starts can be those of one sample. Remote write 1.0 has no starts, so 0 agrees
+// with any. A copy of a delta may have lost its mark, and Resolve may have moved its start forward.
+func Agree(a, b int64) bool {
+	switch markedA, markedB := IsMarked(a), IsMarked(b); {
+	case a == b || a == 0 || b == 0:
+		return true
+	case markedA && markedB:
+		return a&timeMask == b&timeMask
+	case markedA:
+		return b >= a&timeMask
+	case markedB:
+		return a >= b&timeMask
+	}
+	return false
+}
+
+// OfTwoSenders reports whether two stored starts are those of deltas from different processes. Neither is then a
+// repetition of the other, even if their times and values are equal.
+func OfTwoSenders(a, b int64) bool {
+	first, second := senderOf(a), senderOf(b)
+	return first != second && first != UnknownSender && second != UnknownSender
+}
+
+func senderOf(stored int64) Sender {
+	if !IsMarked(stored) {
+		return UnknownSender
+	}
+	return Sender(-(stored >> timeBits) - 2)
+}

@@ -1,0 +1,136 @@
+package deltamark
+
+import (
+	"math"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+)
+
+// Resolve returns a real start by which Prometheus counts a marked sample in full. That is the sample's own start,
+// unless the previous sample is later. Other starts stay as they are. The previous sample is no stale marker.
+func Resolve(prevStart, prevTime, stored, time int64) int64 {
+	start := Start(stored, time)
+	if !IsMarked(stored) || start > prevTime {
+		return start
+	}
+	// After an unknown start, Prometheus takes a start at the time of that sample for the same counter.
+	if prevStart == 0 || prevStart >= prevTime {
+		return min(prevTime+1, time-1)
+	}
+	return prevTime
+}
+
+// Resolved returns series whose starts are those of Resolve. It is for readers of consecutive samples.
+func Resolved(set storage.SeriesSet) storage.SeriesSet {
+	return seriesSet{set, options{resolves: true, read: math.MinInt64, shown: math.MinInt64}}
+}
+
+// ResolvedPart is Resolved for a part of a copy, which will follow another part. The set has the samples from the time
+// read on, and those before the time shown only serve as predecessors. Since a sample may lie just before the set, no
+// delta starts earlier than that.
+func ResolvedPart(set storage.SeriesSet, read, shown int64) storage.SeriesSet {
+	return seriesSet{set, options{resolves: true, read: read, shown: shown}}
+}
+
+// Unmarked returns series whose starts are those of Start. It is for readers of single samples.
+func Unmarked(set storage.SeriesSet) storage.SeriesSet {
+	return seriesSet{set, options{read: math.MinInt64, shown: math.MinInt64}}
+}
+
+type options struct {
+	resolves    bool
+	read, shown int64 // see ResolvedPart
+}
+
+type seriesSet struct {
+	storage.SeriesSet
+	options options
+}
+
+// At returns the current series.
+func (s seriesSet) At() storage.Series { return series{s.SeriesSet.At(), s.options} }
+
+type series struct {
+	storage.Series
+	options options
+}
+
+// Iterator reuses an iterator that it returned before.
+func (s series) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
+	own, ok := it.(*iterator)
+	if !ok {
+		own = &iterator{Iterator: it}
+	}
+	*own = iterator{Iterator: s.Series.Iterator(own.Iterator), options: s.options, scratch: own.scratch}
+	own.forget()
+	return own
+}
+
+type iterator struct {
+	chunkenc.Iterator
+	options
+	kind  chunkenc.ValueType
+	start int64 // of the current sample
+	// lastStart and lastTime are those of the last sample that was no stale marker.
+	lastStart, lastTime int64
+	scratch             *histogram.FloatHistogram
+}
+
+// forget assumes a previous sample with a known start just before the set.
+func (it *iterator) forget() {
+	it.lastStart, it.lastTime = math.MinInt64, max(it.read, math.MinInt64+2)-1
+}
+
+// Next moves to the next sample.
+func (it *iterator) Next() chunkenc.ValueType {
+	it.moved(it.Iterator.Next())
+	for it.kind != chunkenc.ValNone && it.AtT() < it.shown {
+		it.moved(it.Iterator.Next())
+	}
+	return it.kind
+}
+
+// Seek moves to the first sample at or after t. A reader that skips samples does not compare the next one with them.
+func (it *iterator) Seek(t int64) chunkenc.ValueType { //nolint:govet // chunkenc.Iterator, not io.Seeker
+	if it.kind == chunkenc.ValNone || t > it.AtT() {
+		it.forget()
+		it.moved(it.Iterator.Seek(max(t, it.shown)))
+	}
+	return it.kind
+}
+
+// AtST returns the real start of the current sample.
+func (it *iterator) AtST() int64 { return it.start }
+
+func (it *iterator) moved(to chunkenc.ValueType) {
+	if it.kind = to; to == chunkenc.ValNone {
+		return
+	}
+	stored, time := it.Iterator.AtST(), it.AtT()
+	if !it.resolves {
+		it.start = Start(stored, time)
+		return
+	}
+	it.start = Resolve(it.lastStart, it.lastTime, stored, time)
+	if !it.isStale(stored) {
+		it.lastStart, it.lastTime = it.start, time
+	}
+}
+
+func (it *iterator) isStale(stored int64) bool {
+	if it.kind == chunkenc.ValFloat {
+		_, v := it.At()
+		return value.IsStaleNaN(v)
+	}
+	if IsMarked(stored) { // stale markers are not marked, which saves decoding each delta twice
+		return false
+	}
+	if it.scratch == nil {
+		it.scratch = new(histogram.FloatHistogram)
+	}
+	_, h := it.AtFloatHistogram(it.scratch)
+	return value.IsStaleNaN(h.Sum)
+}

@@ -1,0 +1,92 @@
+package deltamark
+
+import (
+	"math"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/stretchr/testify/require"
+)
+
+// row is a sample with the value 1, or a stale marker.
+type row struct {
+	start, time int64
+	stale       bool
+}
+
+// oneSeries is a set with one series in a chunk of Prometheus.
+type oneSeries struct {
+	storage.SeriesSet
+	chunk chunkenc.Chunk
+}
+
+func (s oneSeries) At() storage.Series {
+	return &storage.SeriesEntry{Lset: labels.EmptyLabels(), SampleIteratorFn: s.chunk.Iterator}
+}
+
+func setOf(t *testing.T, kind chunkenc.ValueType, rows []row) storage.SeriesSet {
+	t.Helper()
+	c, err := chunkenc.NewEmptyChunk(kind.ChunkEncoding(true, true))
+	require.NoError(t, err)
+	to, err := c.Appender()
+	require.NoError(t, err)
+	for _, r := range rows {
+		v := 1.
+		if r.stale {
+			v = math.Float64frombits(value.StaleNaN)
+		}
+		if kind == chunkenc.ValFloat {
+			to.Append(r.start, r.time, v)
+			continue
+		}
+		_, _, to, err = to.AppendHistogram(nil, r.start, r.time, &histogram.Histogram{CounterResetHint: histogram.GaugeType, Sum: v}, true)
+		require.NoError(t, err)
+	}
+	return oneSeries{chunk: c}
+}
+
+func startsOf(set storage.SeriesSet) (starts []int64) {
+	for it := set.At().Iterator(nil); it.Next() != chunkenc.ValNone; {
+		starts = append(starts, it.AtST())
+	}
+	return starts
+}
+
+func TestResolvedDeltasStartWhereThePreviousSampleEnds(t *testing.T) {
+	delta := func(start, time int64) row { return row{start: Mark(start, 1), time: time} }
+	for name, c := range map[string]struct {
+		rows []row
+		want []int64
+	}{
+		"in a row":               {[]row{delta(5, 10), delta(10, 20)}, []int64{5, 10}},
+		"after a pause":          {[]row{delta(5, 10), delta(15, 20)}, []int64{5, 15}},
+		"a kept start":           {[]row{delta(5, 10), delta(5, 20), delta(5, 30)}, []int64{5, 10, 20}},
+		"two senders":            {[]row{delta(1, 10), delta(5, 15), delta(10, 20)}, []int64{1, 10, 15}},
+		"after an unknown start": {[]row{{time: 10}, delta(5, 20)}, []int64{0, 11}},
+		"after a stale marker":   {[]row{delta(5, 10), {time: 15, stale: true}, delta(5, 20)}, []int64{5, 0, 10}},
+		"a counter":              {[]row{{start: 5, time: 10}, {start: 5, time: 20}, {start: 7, time: 30}}, []int64{5, 5, 7}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, c.want, startsOf(Resolved(setOf(t, chunkenc.ValFloat, c.rows))))
+		})
+	}
+}
+
+func TestAStaleHistogramIsNoPredecessor(t *testing.T) {
+	it := Resolved(setOf(t, chunkenc.ValHistogram, []row{{Mark(5, 1), 10, false}, {0, 15, true}})).At().Iterator(nil)
+	require.Equal(t, chunkenc.ValHistogram, it.Seek(10))
+	require.Equal(t, chunkenc.ValHistogram, it.Next())
+	require.Equal(t, int64(10), it.(*iterator).lastTime)
+}
+
+func TestThePartsOfACopyDoNotOverlap(t *testing.T) {
+	rows := []row{{start: Mark(5, 1), time: 100}, {start: Mark(5, 1), time: 110}, {start: Mark(5, 1), time: 120}}
+	set := setOf(t, chunkenc.ValFloat, rows)
+	require.Equal(t, []int64{100, 110}, startsOf(ResolvedPart(set, 90, 105)))
+	require.Equal(t, []int64{89, 100, 110}, startsOf(ResolvedPart(set, 90, 95)))
+	require.Equal(t, []int64{5, 5, 5}, startsOf(Unmarked(set)))
+}
