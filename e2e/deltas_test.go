@@ -74,7 +74,7 @@ func TestPrometheusCountsDeltasThatComeWithTheirStarts(t *testing.T) {
 	forward("default", injecting, "")
 	await(injecting, `count_over_time(jobs{by="default"}[1m])`, 3)
 	testwait.Until(t, "the status to name the forwarder", every(time.Second/2, func() error {
-		if _, text := get(t, s.adminURL("problems"), "", nil); !strings.Contains(string(text), "Forwarder default has sent samples of a tenant with deltas") {
+		if _, text := get(t, s.adminURL("problems"), "", nil); !strings.Contains(string(text), "Forwarder default has sent samples without their start timestamps") {
 			return errors.New(string(text))
 		}
 		return nil

@@ -6,10 +6,14 @@ import (
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
-// announceDeltas says in the headers of an answer with raw samples if their tenant has deltas. It adds a
-// warning unless the answer's format has start timestamps.
+// announceDeltas says in the headers of an answer with raw samples if their tenant uses start timestamps, and if it
+// has deltas. For those, it adds a warning unless the answer's format has start timestamps.
 func announceDeltas(w http.ResponseWriter, r *http.Request, hasStarts bool) {
-	if _, l := limitsOf(r.Context()); !l.HasDeltas {
+	_, l := limitsOf(r.Context())
+	if l.StartTimestamps {
+		w.Header().Set(writepath.StartsHeader, "1")
+	}
+	if !l.HasDeltas {
 		return
 	}
 	w.Header().Set(writepath.DeltasHeader, "1")

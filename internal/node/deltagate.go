@@ -10,19 +10,19 @@ import (
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
-// deltaGate serves remote write. It keeps copies of deltas out of tenants whose rates would be wrong; see
-// writepath.DeltasHeader.
+// deltaGate serves remote write. It keeps copies of deltas out of tenants whose rates would be wrong, and asks
+// for the start timestamps of copies; see writepath.DeltasHeader and writepath.StartsHeader.
 type deltaGate struct {
 	tenancy tenancy.Config
 	admit   func(ctx context.Context, tenant string) error
+	marks   func() bool // whether deltas may be marked
 	writes  http.Handler
 }
 
 // ServeHTTP implements http.Handler.
 func (g deltaGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Method == http.MethodPost && r.Header.Get(writepath.DeltasHeader) != "" {
-		w.Header().Set(writepath.DeltasHeader, "1")
-		if err := g.check(r); err != nil {
+	if r.Method == http.MethodPost {
+		if err := g.check(w.Header(), r); err != nil {
 			refuseWrite(w, r, err)
 			return
 		}
@@ -30,9 +30,32 @@ func (g deltaGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.writes.ServeHTTP(w, r)
 }
 
-func (g deltaGate) check(r *http.Request) error {
+// check also repeats the header of a copy in the answer.
+func (g deltaGate) check(answer http.Header, r *http.Request) error {
+	switch {
+	case r.Header.Get(writepath.DeltasHeader) != "":
+		answer.Set(writepath.DeltasHeader, "1")
+		if g.marks() {
+			answer.Set(writepath.DeltasHeader, writepath.TakesMarks)
+		}
+		return g.checkDeltas(r)
+	case r.Header.Get(writepath.StartsHeader) != "":
+		answer.Set(writepath.StartsHeader, "1")
+		return checkVersion2(r, writepath.StartsHeader)
+	}
+	return nil
+}
+
+func checkVersion2(r *http.Request, header string) error {
 	if !strings.Contains(r.Header.Get("Content-Type"), "io.prometheus.write.v2.Request") {
-		return quorate.Errorf(quorate.Unsupported, "a request with %s needs remote write 2.0, because 1.0 has no start timestamps", writepath.DeltasHeader)
+		return quorate.Errorf(quorate.Unsupported, "a request with %s needs remote write 2.0, because 1.0 has no start timestamps", header)
+	}
+	return nil
+}
+
+func (g deltaGate) checkDeltas(r *http.Request) error {
+	if err := checkVersion2(r, writepath.DeltasHeader); err != nil {
+		return err
 	}
 	tenant, err := g.tenancy.FromRequest(r)
 	if err != nil {

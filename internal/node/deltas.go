@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 )
@@ -24,6 +25,9 @@ func (g *gateway) admitDeltas(ctx context.Context, name string) error {
 	}
 	return g.noteDeltas(ctx, name)
 }
+
+// marksDeltas reports whether every node knows the marks of deltas.
+func (g *gateway) marksDeltas() bool { return g.client.Map().Format() >= deltamark.Format }
 
 // noteDeltas records that a tenant has deltas, whatever its limits say.
 func (g *gateway) noteDeltas(ctx context.Context, name string) error {

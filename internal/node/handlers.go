@@ -119,7 +119,8 @@ func (g *gateway) changeHandlers(s *config.Config) error {
 func (g *gateway) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
 	g.handlers.Store(&handlers{
 		writes: writes, otlp: g.newOTLP(s, writes), queries: queries,
-		gated: deltaGate{tenancyOf(s), g.admitDeltas, writes}, forks: deltaGate{tenancyOf(s), g.noteDeltas, writes},
+		gated: deltaGate{tenancyOf(s), g.admitDeltas, g.marksDeltas, writes},
+		forks: deltaGate{tenancyOf(s), g.noteDeltas, g.marksDeltas, writes},
 	})
 	g.routes.mount()
 }

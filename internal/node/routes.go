@@ -167,6 +167,7 @@ func (t *routeTable) importRoutes(writes *remote.Handler) []route {
 	config := intake.Config{
 		Write:       writes,
 		AdmitDeltas: t.handlers.Load().gated.admit,
+		MarksDeltas: t.handlers.Load().gated.marks,
 		Recheck:     func(r *http.Request) error { return t.listeners.access.Recheck(r, access.Write) },
 		Tenancy:     tenancyOf(t.settings),
 		Stopping:    t.status.interrupting,

@@ -78,7 +78,7 @@ type Drops struct {
 	Why     string `json:"why,omitempty"`
 	// Sets were dropped by the retention before they were sent.
 	Sets int `json:"sets,omitempty"`
-	// Starts counts the samples of a tenant with deltas that were sent without their start timestamps.
+	// Starts counts the samples that were sent without their start timestamps, although their tenant uses those.
 	Starts int `json:"starts,omitempty"`
 	// Since and Last are the times of the first and the last drop.
 	Since time.Time `json:"since"`
@@ -224,8 +224,8 @@ func (f *finder) drops(record *metasvc.Forwarder, d Drops) {
 	if d.Starts > 0 {
 		f.add(Problem{
 			ID: fmt.Sprintf("forwarder/%d/starts", record.ID), Level: Attention, Nodes: []string{record.Node.Name},
-			What:   fmt.Sprintf("Forwarder %s has sent samples of a tenant with deltas without their start timestamps: %d", record.Name, d.Starts),
-			Effect: "At its endpoint, rate and increase over deltas are wrong. This cluster is not affected.",
+			What:   fmt.Sprintf("Forwarder %s has sent samples without their start timestamps, which their tenant uses: %d", record.Name, d.Starts),
+			Effect: "At its endpoint, rate and increase are wrong over deltas, and miss the first increments of counters. This cluster is not affected.",
 			Todo: "If the endpoint stores start timestamps, add protobuf_message: io.prometheus.write.v2.Request to the forwarder's file. " +
 				"Otherwise add protobuf_message: prometheus.WriteRequest, and query deltas there with sum_over_time.",
 			Command: "quorate ctl forwarders list",

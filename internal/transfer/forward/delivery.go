@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/transfer/follow"
 )
 
 // delivery gets messages to an endpoint: it retries and splits them, and counts what is dropped.
@@ -30,10 +31,12 @@ type delivery struct {
 	fruitless atomic.Int64
 	// warnings keeps such a search from filling the log.
 	warnings rate.Sometimes
-	// asksForVersion2 means that the endpoint has asked for the start timestamps of deltas, and
+	// asksForVersion2 means that the endpoint has asked for start timestamps, and
 	// speaksVersion2 that it has answered a request of 2.0 with its counts.
 	asksForVersion2, speaksVersion2 atomic.Bool
 	warnOfStarts                    sync.Once
+	// takesMarks is valid once askedForMarks is set; see startFormFor.
+	askedForMarks, takesMarks atomic.Bool
 
 	mu        sync.Mutex
 	notBefore time.Time // by Retry-After
@@ -54,13 +57,15 @@ func newDelivery(to *endpoint, leased func() bool, h *health, m *metrics, logger
 }
 
 // deliver returns when the endpoint has each sample of a message or has rejected it for good.
-// deltas means that the tenant has some.
-func (d *delivery) deliver(ctx context.Context, m message, deltas bool) error {
-	deltas = deltas && m.withStarts() > 0
-	if d.endpoint.chosen == remoteapi.WriteV2MessageType || deltas && d.asksForVersion2.Load() {
-		return d.deliverVersion2(ctx, m, deltas)
+// starts says what start timestamps mean to the tenant.
+func (d *delivery) deliver(ctx context.Context, m message, starts follow.Starts) error {
+	if starts.Used && m.withStarts() == 0 {
+		starts = follow.Starts{}
 	}
-	return d.deliverPart(ctx, m, search{tryVersion2: true, runs: m.hasRuns(), deltas: deltas})
+	if d.endpoint.chosen == remoteapi.WriteV2MessageType || starts.Used && d.asksForVersion2.Load() {
+		return d.deliverVersion2(ctx, m, starts)
+	}
+	return d.deliverPart(ctx, m, search{tryVersion2: true, runs: m.hasRuns(), starts: starts})
 }
 
 // search is what the parts of a message know of the whole.
@@ -71,15 +76,15 @@ type search struct {
 	runs bool
 	// split means that the part is not the whole message.
 	split bool
-	// deltas means that the whole may have deltas.
-	deltas bool
+	// starts is about the start timestamps of the whole.
+	starts follow.Starts
 	// optional means that the message is dropped if the endpoint lacks 1.0.
 	optional bool
 }
 
 // isFinal reports whether a request of 1.0 is not sent again after an answer.
 func (s search) isFinal(a *answer) bool {
-	return a.isFinal() || a.status == http.StatusUnsupportedMediaType && (s.deltas && a.knowsDeltas || s.optional)
+	return a.isFinal() || a.status == http.StatusUnsupportedMediaType && (s.starts.Used && a.knowsStarts || s.optional)
 }
 
 // maySplit reports whether a single write may be split after a 400. The search among runs has no
@@ -97,14 +102,14 @@ func (d *delivery) maySplit(s search) bool {
 // speak 2.0, the message is split until the repeated samples are alone.
 func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
 	b := m.version1()
-	b.deltas = s.deltas
+	b.starts = s.starts
 	a, err := d.insist(ctx, b, s.isFinal)
 	if err != nil {
 		return err
 	}
-	if a.status == http.StatusUnsupportedMediaType && s.deltas {
+	if a.status == http.StatusUnsupportedMediaType && s.starts.Used {
 		d.asksForVersion2.Store(true)
-		return d.deliverVersion2(ctx, m, true)
+		return d.deliverVersion2(ctx, m, s.starts)
 	}
 	samples := m.samples()
 	if a.isSuccess() {
@@ -118,7 +123,7 @@ func (d *delivery) deliverPart(ctx context.Context, m message, s search) error {
 	mixed := a.status == http.StatusBadRequest && samples > 1
 	if mixed && s.tryVersion2 {
 		// It is sent only once, since an endpoint without 2.0 may answer anything.
-		second, err := d.post(ctx, m.version2(false), 0)
+		second, err := d.post(ctx, m.version2(noStarts), 0)
 		if err != nil {
 			return err
 		}
@@ -175,6 +180,7 @@ func (d *delivery) post(ctx context.Context, b body, attempt int) (answer, error
 		}
 	}
 	a := d.endpoint.post(ctx, b, attempt)
+	d.noteMarks(b, &a)
 	if a.isSuccess() {
 		return a, nil
 	}

@@ -27,6 +27,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 	"github.com/prometheus/prometheus/util/teststorage"
+
+	"github.com/quorate/quorate/internal/transfer/follow"
 )
 
 // rig is a delivery whose requests reach a handler without a network.
@@ -69,7 +71,7 @@ func (r *rig) RoundTrip(request *http.Request) (*http.Response, error) {
 
 func (r *rig) mustDeliver(t *testing.T, m ...prompb.WriteRequest) {
 	t.Helper()
-	if err := r.deliver(t.Context(), messageOf(m...), false); err != nil {
+	if err := r.deliver(t.Context(), messageOf(m...), follow.Starts{}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -171,7 +173,7 @@ func TestAFailureIsExplainedWithoutSecrets(t *testing.T) {
 			r := newRig(t, handler)
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error)
-			go func() { done <- r.deliver(ctx, messageOf(write(1, 10)), false) }()
+			go func() { done <- r.deliver(ctx, messageOf(write(1, 10)), follow.Starts{}) }()
 			synctest.Wait()
 			if why := *r.health.why.Load(); !r.health.isFailing() || !strings.Contains(why, says) || strings.Contains(why, "hunter2") {
 				t.Errorf("failing: %t, because %q; want %q", r.health.isFailing(), why, says)
@@ -205,7 +207,7 @@ func TestRetryAfterHoldsBackAllRequests(t *testing.T) {
 				w.WriteHeader(http.StatusNoContent)
 			})
 			ctx, stop := context.WithCancel(t.Context())
-			go func() { _ = r.deliver(ctx, messageOf(write(1, 10)), false) }()
+			go func() { _ = r.deliver(ctx, messageOf(write(1, 10)), follow.Starts{}) }()
 			synctest.Wait()
 			stop()
 			r.mustDeliver(t, write(1, 20)) // as for another set

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
@@ -34,8 +35,8 @@ type endpoint struct {
 type body struct {
 	snappy   []byte
 	version2 bool
-	// deltas sets writepath.DeltasHeader.
-	deltas bool
+	// starts sets writepath.DeltasHeader, or else writepath.StartsHeader.
+	starts follow.Starts
 }
 
 // answer is the result of one request.
@@ -46,8 +47,9 @@ type answer struct {
 	retryAfter time.Duration
 	// written has the counts of remote write 2.0.
 	written remote.WriteResponseStats
-	// knowsDeltas means that the response has writepath.DeltasHeader.
-	knowsDeltas bool
+	// deltas is the response's writepath.DeltasHeader. knowsStarts means that it has this or writepath.StartsHeader.
+	deltas      string
+	knowsStarts bool
 	// why describes a failure to people. It does not have the URL, which may have secrets.
 	why string
 }
@@ -114,8 +116,10 @@ func (e *endpoint) post(ctx context.Context, b body, attempt int) answer {
 	header.Set(remote.RemoteWriteVersionHeader, version)
 	header.Set(quorate.ForwardedHeader, "1")
 	header.Set(quorate.ImportHeader, "1") // a forwarder can wait until there is room for old samples
-	if b.deltas {
+	if b.starts.Deltas {
 		header.Set(writepath.DeltasHeader, "1")
+	} else if b.starts.Used {
+		header.Set(writepath.StartsHeader, "1")
 	}
 	if attempt > 0 {
 		header.Set("Retry-Attempt", strconv.Itoa(attempt))
@@ -140,7 +144,8 @@ func answerOf(r *http.Response) answer {
 	text, _ := io.ReadAll(io.LimitReader(r.Body, quotedBytes))
 	_, _ = io.CopyN(io.Discard, r.Body, drainedBytes)
 	a := answer{status: r.StatusCode, retryAfter: httperror.RetryAfter(r.Header, maxRetryAfter)}
-	a.knowsDeltas = r.Header.Get(writepath.DeltasHeader) != ""
+	a.deltas = r.Header.Get(writepath.DeltasHeader)
+	a.knowsStarts = a.deltas != "" || r.Header.Get(writepath.StartsHeader) != ""
 	if written, err := remote.ParseWriteResponseStats(r); err == nil {
 		a.written = written
 	}

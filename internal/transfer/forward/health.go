@@ -16,7 +16,7 @@ type Drops struct {
 	Why     string
 	// Sets were dropped by the retention before they were sent.
 	Sets int
-	// Starts counts the samples of a tenant with deltas that were sent without their start timestamps.
+	// Starts counts the samples that were sent without their start timestamps, although their tenant uses those.
 	Starts int
 	// Since and Last are the times of the first and the last drop.
 	Since, Last time.Time

@@ -40,16 +40,21 @@ type histogramSample struct {
 }
 
 // withStarts returns the number of samples that have a start timestamp.
-func (m message) withStarts() (n int) {
+func (m message) withStarts() int {
+	return m.countStarts(func(start int64) bool { return start != 0 })
+}
+
+// countStarts returns the number of samples whose start timestamp passes a test.
+func (m message) countStarts(passes func(start int64) bool) (n int) {
 	for i := range m {
 		for _, series := range m[i].Timeseries {
 			for _, s := range series.Samples {
-				if s.Start != 0 {
+				if passes(s.Start) {
 					n++
 				}
 			}
 			for k := range series.Histograms {
-				if series.Histograms[k].Start != 0 {
+				if passes(series.Histograms[k].Start) {
 					n++
 				}
 			}
@@ -166,14 +171,8 @@ func (s *timeSeries) appendVersion1(to []byte) []byte {
 	return to
 }
 
-// version2 returns the body of a request of remote write 2.0, with or without start timestamps. It has no metadata.
-func (m message) version2(starts bool) body {
-	sent := func(start int64) int64 {
-		if starts {
-			return start
-		}
-		return 0
-	}
+// version2 returns the body of a request of remote write 2.0. It has no metadata.
+func (m message) version2(starts startForm) body {
 	var r writeproto.RequestV2
 	var builder labels.ScratchBuilder
 	r.Reset()
@@ -182,13 +181,13 @@ func (m message) version2(starts bool) body {
 			lset := prompb.TimeSeries{Labels: series.Labels}.ToLabels(&builder, nil)
 			r.Series(lset)
 			for _, s := range series.Samples {
-				r.Float(sent(s.Start), s.Timestamp, s.Value)
+				r.Float(starts.of(s.Start, s.Timestamp), s.Timestamp, s.Value)
 			}
 			if len(series.Samples) > 0 && len(series.Histograms) > 0 {
 				r.Series(lset) // 2.0 allows only one kind in a TimeSeries
 			}
 			for _, h := range series.Histograms {
-				r.Histogram(sent(h.Start), h.Histogram)
+				r.Histogram(starts.of(h.Start, h.Timestamp), h.Histogram)
 			}
 			for _, e := range series.Exemplars {
 				r.Exemplar(e.ToExemplar(&builder, nil).Labels, e.Timestamp, e.Value)

@@ -40,7 +40,7 @@ func (s *sender) Lost(quorate.ReplicaSetID) error {
 
 // Rows sends rows. It returns when the endpoint has them, or refuses them for good.
 func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
-	deltas, err := s.mayHaveDeltas(ctx, rows)
+	starts, err := s.startsOf(ctx, rows)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
 		r = &request{relabel: s.target.WriteRelabelConfigs, maxRows: s.target.QueueConfig.MaxSamplesPerSend}
 	}
 	defer s.requests.Put(r)
-	send := func(m message) error { return s.delivery.deliver(ctx, m, deltas) }
+	send := func(m message) error { return s.delivery.deliver(ctx, m, starts) }
 	for i := range rows {
 		if err := r.add(&rows[i], send); err != nil {
 			return err
@@ -58,16 +58,15 @@ func (s *sender) Rows(ctx context.Context, rows []wire.Batch) error {
 	return r.flush(send)
 }
 
-// mayHaveDeltas reports whether rows have start timestamps, and their tenant has deltas. Like a delivery, it waits
-// for the metadata.
-func (s *sender) mayHaveDeltas(ctx context.Context, rows []wire.Batch) (bool, error) {
+// startsOf returns what the start timestamps of rows mean. Like a delivery, it waits for the metadata.
+func (s *sender) startsOf(ctx context.Context, rows []wire.Batch) (follow.Starts, error) {
 	for backoff := (waiting.Backoff{First: firstBackoff, Most: maxBackoff}); ; {
 		starts, err := follow.StartsOf(ctx, s.forwarders.config.Metadata, s.tenant, rows)
 		if err == nil || quorate.KindOf(err) == quorate.NotFound {
-			return starts.Deltas, err
+			return starts, err
 		}
 		if backoff.Wait(ctx) != nil {
-			return false, context.Cause(ctx)
+			return follow.Starts{}, context.Cause(ctx)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package forward
 import (
 	"context"
 	"net/http"
+
+	"github.com/quorate/quorate/internal/transfer/follow"
 )
 
 // deliverVersion2 is deliver by remote write 2.0, with start timestamps.
@@ -12,10 +14,10 @@ import (
 // created-timestamp-zero-ingestion (tsdb/head_append_v2.go).
 //
 // Metadata follow by 1.0. In 2.0 they belong to a series with samples, which a write of the log need not have.
-func (d *delivery) deliverVersion2(ctx context.Context, m message, deltas bool) error {
+func (d *delivery) deliverVersion2(ctx context.Context, m message, starts follow.Starts) error {
 	series, metadata := m.separate()
 	if len(series) > 0 {
-		if err := d.deliverSeries(ctx, series, deltas); err != nil {
+		if err := d.deliverSeries(ctx, series, starts); err != nil {
 			return err
 		}
 	}
@@ -26,9 +28,13 @@ func (d *delivery) deliverVersion2(ctx context.Context, m message, deltas bool) 
 }
 
 // deliverSeries needs no search after a 400, because a receiver of 2.0 stores the valid samples.
-func (d *delivery) deliverSeries(ctx context.Context, m message, deltas bool) error {
-	b := m.version2(true)
-	b.deltas = deltas
+func (d *delivery) deliverSeries(ctx context.Context, m message, starts follow.Starts) error {
+	form, err := d.startFormFor(ctx, m, starts.Deltas)
+	if err != nil {
+		return err
+	}
+	b := m.version2(form)
+	b.starts = starts
 	a, err := d.insist(ctx, b, d.isFinalForVersion2)
 	if err != nil {
 		return err
@@ -41,7 +47,7 @@ func (d *delivery) deliverSeries(ctx context.Context, m message, deltas bool) er
 		d.countWritten(a, m.samples(), a.why)
 	}
 	for _, half := range halves {
-		if err := d.deliverSeries(ctx, half, deltas); err != nil {
+		if err := d.deliverSeries(ctx, half, starts); err != nil {
 			return err
 		}
 	}
@@ -60,13 +66,13 @@ func (d *delivery) isFinalForVersion2(a *answer) bool {
 	return a.isFinal()
 }
 
-// countLostStarts reports a message that the endpoint got without start timestamps, if it may have deltas.
+// countLostStarts reports a message that the endpoint got without start timestamps, if its tenant uses them.
 func (d *delivery) countLostStarts(m message, s search) {
-	if !s.deltas {
+	if !s.starts.Used {
 		return
 	}
 	d.warnOfStarts.Do(func() {
-		d.logger.Warn("the tenant has deltas, but remote write 1.0 has no start timestamps: rates over deltas are wrong at the endpoint")
+		d.logger.Warn("the tenant uses start timestamps, but remote write 1.0 has none: at the endpoint, rates over deltas and new counters are wrong")
 	})
 	if d.endpoint.chosen == "" {
 		d.health.dropStarts(m.withStarts())

@@ -17,6 +17,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 	"github.com/prometheus/prometheus/util/teststorage"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/transfer/follow"
 )
 
 func TestAReceiverThatInjectsZerosGetsStartTimestampsOnlyByChoice(t *testing.T) {
@@ -32,8 +34,8 @@ func TestAReceiverThatInjectsZerosGetsStartTimestampsOnlyByChoice(t *testing.T) 
 		both := remoteapi.MessageTypes{remoteapi.WriteV1MessageType, remoteapi.WriteV2MessageType}
 		r := newRig(t, remote.NewWriteHandler(slog.New(slog.DiscardHandler), nil, db, both, false, false).ServeHTTP)
 		r.endpoint.chosen = chosen
-		require.NoError(t, r.deliver(t.Context(), messageOf(write(1, 10, 20)), true))
-		require.NoError(t, r.deliver(t.Context(), messageOf(write(1, 10, 20, 30)), true)) // 1.0 repeats this as 2.0
+		require.NoError(t, r.deliver(t.Context(), messageOf(write(1, 10, 20)), follow.Starts{Used: true}))
+		require.NoError(t, r.deliver(t.Context(), messageOf(write(1, 10, 20, 30)), follow.Starts{Used: true})) // 1.0 repeats this as 2.0
 		require.Equal(t, want.times, timesIn(t, db)["m0"], chosen)
 		drops, _ := r.health.dropped()
 		require.Equal(t, want.reported, drops.Starts, chosen)
@@ -77,7 +79,7 @@ func TestVersion2WaitsForAnEndpointThatLacksIt(t *testing.T) {
 			r.endpoint.chosen = remoteapi.WriteV2MessageType
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error, 1)
-			go func() { done <- r.deliver(ctx, messageOf(write(2, 10)), false) }()
+			go func() { done <- r.deliver(ctx, messageOf(write(2, 10)), follow.Starts{}) }()
 			synctest.Wait()
 			require.True(t, r.health.isFailing())
 			require.Contains(t, *r.health.why.Load(), says)

@@ -11,6 +11,7 @@ import (
 
 	jsoniter "github.com/json-iterator/go"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
 
@@ -42,8 +43,8 @@ type jsonLines struct {
 	// startBlocks hold its start timestamps, of which it has so many. Most lines have none.
 	startBlocks [][]int64
 	starts      int
-	// deltas means that the line is of a tenant with deltas.
-	deltas bool
+	// deltas means that the line is of a tenant with deltas, and allDeltas that its own samples are some.
+	deltas, allDeltas bool
 }
 
 const (
@@ -95,15 +96,26 @@ func (t *jsonLines) addLine() {
 		var starts []int64
 		if t.starts > 0 {
 			starts = t.startBlocks[i/blockSamples]
+			t.mark(starts[:min(blockSamples, t.starts-i)])
 		}
 		t.addWithStarts(t.name, t.blocks[i/blockSamples][:min(blockSamples, t.values-i)], starts)
+	}
+}
+
+// mark marks the starts of a line of deltas.
+func (t *jsonLines) mark(starts []int64) {
+	if !t.deltas || !t.allDeltas || t.config.MarksDeltas == nil || !t.config.MarksDeltas() {
+		return
+	}
+	for i, start := range starts {
+		starts[i] = deltamark.Mark(start, deltamark.UnknownSender)
 	}
 }
 
 // parse reads the series and the samples of a line from t.json. If it cannot read the whole
 // object, cause says why. That gets the error in the content, or nil.
 func (t *jsonLines) parse(cause func(content error) error) (err error) {
-	t.name, t.values, t.times, t.starts, t.deltas = nil, 0, 0, 0, false
+	t.name, t.values, t.times, t.starts, t.deltas, t.allDeltas = nil, 0, 0, 0, false, false
 	t.json.Error = nil
 	var metric, values, times, starts, deltas bool
 	once := func(seen *bool, key string, read func() error) error {
@@ -125,6 +137,8 @@ func (t *jsonLines) parse(cause func(content error) error) (err error) {
 			err = once(&starts, key, t.readStarts)
 		case "deltas":
 			err = once(&deltas, key, t.readDeltas)
+		case "temporality":
+			t.allDeltas = t.readTemporality() == "delta"
 		default:
 			t.json.Skip()
 		}
@@ -218,6 +232,15 @@ func (t *jsonLines) readDeltas() error {
 		return errors.New(`"deltas" must be true or false`)
 	}
 	return nil
+}
+
+// readTemporality skips any value but a text, like that of an unknown field.
+func (t *jsonLines) readTemporality() string {
+	if t.json.WhatIsNext() == jsoniter.StringValue {
+		return t.json.ReadString()
+	}
+	t.json.Skip()
+	return ""
 }
 
 // blockBytes returns the memory of all blocks.

@@ -7,6 +7,10 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/deltamark"
 )
 
 var values = []float64{
@@ -85,4 +89,16 @@ func FuzzCell(f *testing.F) {
 			t.Errorf("%q is %q, which is read as %q", text, cell, got)
 		}
 	})
+}
+
+func TestDeltasHaveLinesOfTheirOwn(t *testing.T) {
+	delta := deltamark.Mark(15, 1)
+	run := Run{Series: labels.FromStrings("a", "b"), Times: []int64{10, 20, 30, 40, 50}, Values: []float64{1, 2, 3, 4, 5}, Starts: []int64{5, delta, 0, delta}}
+	lines := JSONLines{Starts: true, Deltas: true}
+	const want = `{"metric":{"a":"b"},"values":[1],"timestamps":[10],"start_timestamps":[5],"deltas":true}
+{"metric":{"a":"b"},"values":[2,3,4,5],"timestamps":[20,30,40,50],"start_timestamps":[15,0,15,0],"deltas":true,"temporality":"delta"}
+`
+	if got := string(lines.Append(nil, &run)); got != want {
+		t.Errorf("got %s", got)
+	}
 }

@@ -1,9 +1,19 @@
 package writepath
 
 // DeltasHeader says that samples are of a tenant with deltas, whose rates are wrong without their start
-// timestamps. Its value does not matter.
+// timestamps. Its value does not matter, except for TakesMarks.
 //
 // Answers of remote read have it. Forwarders and imports set it in their writes, which a server stores only as it
 // would store deltas by OTLP. It answers 403 if the tenant may have none, and 415 to remote write 1.0. Each of
 // its answers repeats the header, so that the sender can tell it from a receiver that ignores it.
 const DeltasHeader = "X-Quorate-Deltas"
+
+// TakesMarks is the value of DeltasHeader in the answers of a server to which writes may send the marked start
+// timestamps of package deltamark.
+const TakesMarks = "marks"
+
+// StartsHeader says that samples are of a tenant whose queries use start timestamps. Its value does not matter.
+//
+// Answers with raw samples have it. Forwarders set it in their writes. A server answers 415 to remote write 1.0,
+// which has left the start timestamps out, and repeats the header as it does DeltasHeader.
+const StartsHeader = "X-Quorate-Start-Timestamps"
