@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
@@ -83,4 +85,20 @@ func TestDeltasWaitForTheirFormat(t *testing.T) {
 	status, text := n.sendOrders(t, "deltas", deltaSum, testserver.Now())
 	require.Equal(t, http.StatusBadRequest, status, text)
 	require.Contains(t, text, "needs format 12")
+}
+
+// Older nodes would take a mark for a start long ago.
+func TestDeltasAreMarkedFromTheirFormatOn(t *testing.T) {
+	t.Parallel()
+	for format, marked := range map[quorate.Format]bool{deltamark.Format - 1: false, deltamark.Format: true} {
+		s := testserver.Settings(t.TempDir())
+		s.MultiTenancy.Enabled, s.Cluster.HoldFormat = true, int(format)
+		n := startNode(t, s)
+		n.client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=use_start_timestamps=true", nil)
+		status, text := n.sendOrders(t, "deltas", deltaSum, testserver.Now())
+		require.Equal(t, http.StatusOK, status, text)
+		_, text = n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=orders_total", nil, "X-Scope-OrgID", "deltas")
+		require.Equal(t, marked, strings.Contains(text, `"temporality":"delta"`), text)
+		require.NoError(t, n.Close())
+	}
 }

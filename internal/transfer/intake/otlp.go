@@ -31,6 +31,8 @@ type OTLPConfig struct {
 	// An error of kind Invalid rejects only those points, with its text. Any other error fails the request.
 	// If AdmitDeltas is nil, deltas are rejected.
 	AdmitDeltas func(ctx context.Context, tenant string) error
+	// MarksDeltas reports whether deltas may be stored with the marks of package deltamark. nil means no.
+	MarksDeltas func() bool
 }
 
 const (
@@ -111,6 +113,7 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 	request, err := o.translator.Parse(body, otlp.Hooks{
 		Reserve:     write.Reserve,
 		AdmitDeltas: func() error { return o.config.AdmitDeltas(ctx, from.Tenant) },
+		MarksDeltas: o.config.MarksDeltas,
 	})
 	if err != nil {
 		if ctx.Err() != nil { // senders would not retry the 500 of a bare timeout

@@ -5,25 +5,28 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
+	"github.com/quorate/quorate/internal/wire"
 )
 
-// A delta is stored as it comes. Queries recognise it by its start time: rate counts a sample in full if it starts
-// before its own time, and not before the previous sample (isStartTimestampReset in Prometheus' promql/functions.go).
-// Any other delta would pass for a value of a cumulative counter, and give a wrong rate.
+// A delta is stored as it comes, with a mark in its start time. Queries count each marked sample in full.
 
-const (
-	deltaAdvice = "; set start_time_unix_nano to the beginning of the interval that the point counts " +
-		"(deltas also need the limit use_start_timestamps), or send cumulative values"
-	millisecond = 1_000_000 // ns
-)
+const millisecond = 1_000_000 // ns
 
 // deltas is what a request knows about its points with delta temporality.
 type deltas struct {
 	// rule is the reason to reject all of them, or "".
-	rule string
-	// anyShort means that one of them starts in the millisecond in which it ends.
-	anyShort bool
+	rule  string
+	marks bool // see Hooks.MarksDeltas
+	// mayCollide means that two of one series may end in the same millisecond: one is shorter than that, or two
+	// resources give their series the same labels.
+	mayCollide bool
+	// sender is that of the current resource, once it has a delta. senders has one for each key of a scope.
+	sender  deltamark.Sender
+	senders map[wire.SeriesKey]deltamark.Sender
 }
 
 // admitDeltas asks the hook about the deltas of a valid body. If it rejects them, the body is parsed again without
@@ -38,29 +41,60 @@ func (r *Request) admitDeltas() {
 		r.progress = again
 		r.parse()
 	}
+	r.deltas.marks = r.hooks.MarksDeltas != nil && r.hooks.MarksDeltas()
 }
 
-// check returns the rule that the times (ns) of a delta violate, or "".
-func (d *deltas) check(start, end uint64) string {
-	switch {
-	case start > end: // they may be equal, since the clock of the JavaScript SDK has only milliseconds
-		return "a delta's start time is after its time" + deltaAdvice
-	case deltaStart(start, end) <= 0:
-		return "a delta has no start time" + deltaAdvice
+// noteDelta completes an accepted point of the current resource, which may be the first of its metric.
+func (r *Request) noteDelta(s *scope, p *point, first bool) {
+	d := &r.deltas
+	if d.sender == deltamark.UnknownSender {
+		var hash uint64 // the hashes of keys would differ between nodes
+		for _, a := range r.ofResource.all() {
+			hash += xxhash.Sum64(a.message)
+		}
+		d.sender = deltamark.SenderOf(hash)
 	}
-	d.anyShort = d.anyShort || millis(start) == millis(end)
-	return ""
+	p.sender = d.sender
+	d.mayCollide = d.mayCollide || !p.hasInterval()
+	if !first || d.mayCollide {
+		return
+	}
+	if other, known := d.senders[s.key]; known {
+		d.mayCollide = other != d.sender
+		return
+	}
+	if d.senders == nil {
+		d.senders = make(map[wire.SeriesKey]deltamark.Sender)
+	}
+	const entryBytes = 64
+	r.charge(entryBytes)
+	d.senders[s.key] = d.sender
 }
 
-// deltaStart returns the start (ms) with which a delta is stored. One within a single millisecond starts a
-// millisecond earlier. If it ended a millisecond later instead, it would overlap the next one.
-func deltaStart(start, end uint64) int64 { return min(millis(start), millis(end)-1) }
+// hasInterval reports whether a point has a start in an earlier millisecond than its time. The JavaScript SDK takes the
+// time of a collection before it awaits the callbacks of gauges, so an event during that wait starts after its time.
+func (p *point) hasInterval() bool {
+	return p.start < p.time && millis(p.start) > 0 && millis(p.start) < millis(p.time)
+}
+
+// storedStart returns the start with which a delta is stored. One without an interval starts a millisecond before its
+// time, so that it counts wholly in the windows that have it.
+func (d *deltas) storedStart(p *point) int64 {
+	start := max(millis(p.time)-1, 0)
+	if p.hasInterval() {
+		start = millis(p.start)
+	}
+	if d.marks {
+		return deltamark.Mark(start, p.sender)
+	}
+	return start
+}
 
 func millis(ns uint64) int64 { return int64(ns) / millisecond }
 
-// mergeShortDeltas handles consecutive deltas of a series that end in the same millisecond, as after a flush just
-// before a shutdown. The series can have only one sample there, and would take an equal one for a repetition.
-func (r *Request) mergeShortDeltas() {
+// mergeCollidingDeltas handles the deltas of a series that end in the same millisecond, as after a flush just before a
+// shutdown, or in a collector's batch from two replicas. The series can have only one sample there.
+func (r *Request) mergeCollidingDeltas() {
 	var all []*point
 	for i := range r.points {
 		if p := &r.points[i]; r.metrics[p.metric].delta && !p.stale {
@@ -75,15 +109,17 @@ func (r *Request) mergeShortDeltas() {
 		return cmp.Or(cmp.Compare(kind(a), kind(b)), cmp.Compare(millis(a.time), millis(b.time)))
 	}
 	slices.SortFunc(all, func(a, b *point) int {
-		return cmp.Or(bySample(a, b), cmp.Compare(a.time, b.time), cmp.Compare(a.start, b.start), cmp.Compare(a.value, b.value))
+		return cmp.Or(bySample(a, b), cmp.Compare(a.time, b.time), cmp.Compare(a.start, b.start), cmp.Compare(a.value, b.value), cmp.Compare(a.sender, b.sender))
 	})
 	for len(all) > 0 {
-		n, consecutive := 1, true
-		for ; n < len(all) && bySample(all[0], all[n]) == 0; n++ {
-			consecutive = consecutive && (all[n].start >= all[n-1].time || all[n].repeats(all[n-1]))
+		n := 1
+		for n < len(all) && bySample(all[0], all[n]) == 0 {
+			n++
 		}
-		if consecutive { // else they are of two senders
-			r.mergeDeltas(all[:n])
+		if kind(all[0]) == sum {
+			addDeltas(all[:n])
+		} else {
+			r.rejectNextHistograms(all[:n])
 		}
 		if p := all[0]; millis(p.start) == millis(p.time) && r.outcome.Warning == "" {
 			r.warn(fmt.Sprintf("metric %.200q: a delta starts and ends within one millisecond; it is lost if an earlier request had one that ends in it too", r.metrics[p.metric].name))
@@ -93,26 +129,36 @@ func (r *Request) mergeShortDeltas() {
 	r.points = slices.DeleteFunc(r.points, func(p point) bool { return p.message == span{} })
 }
 
-// mergeDeltas gives each point of a sum the total, so that they are copies of one sample and keep their exemplars.
-// Of histograms it rejects all but the first, and clears their messages.
-func (r *Request) mergeDeltas(points []*point) {
+// addDeltas gives each point of a sum the total, so that they are copies of one sample and keep their exemplars.
+func addDeltas(points []*point) {
 	first, total := points[0], points[0].value
-	m := &r.metrics[first.metric]
 	for i, p := range points[1:] {
 		if !p.repeats(points[i]) {
 			total += p.value
 		}
-		if m.kind != sum && !p.repeats(first) {
-			r.reject(m, "two deltas of one histogram end in the same millisecond; export it less often")
-			p.message = span{}
-		}
 	}
 	for _, p := range points {
-		p.start, p.value = first.start, total
+		p.start, p.value, p.sender = first.start, total, first.sender
+	}
+}
+
+// rejectNextHistograms rejects the histograms that follow the first one in time, and clears their messages. The write
+// path could take them for repetitions. It finds the conflicts of those that overlap.
+func (r *Request) rejectNextHistograms(points []*point) {
+	for i, p := range points[1:] {
+		if p.start < points[i].time && !p.repeats(points[i]) {
+			return
+		}
+	}
+	for _, p := range points[1:] {
+		if !p.repeats(points[0]) {
+			r.reject(&r.metrics[p.metric], "two deltas of one histogram end in the same millisecond; export it less often")
+			p.message = span{}
+		}
 	}
 }
 
 // repeats reports whether a point is a copy of another of its series.
 func (p *point) repeats(other *point) bool {
-	return p.start == other.start && p.time == other.time && p.value == other.value
+	return p.start == other.start && p.time == other.time && p.value == other.value && p.sender == other.sender
 }

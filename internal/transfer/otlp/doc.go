@@ -14,7 +14,7 @@
 //
 //   - Only Parse can fail, so nothing of a malformed or oversized request is stored.
 //   - Equal keys mean equal labels. Equal labels may have several keys, as with the attribute values 1 and "1".
-//   - The result depends only on the body and the settings, so a repeated request gives the same samples.
+//   - The result depends only on the body, the settings and the hooks, so a repeated request gives the same samples.
 //   - Fields may be in any order and may repeat, with the same effect as in the collector's decoder.
 //
 // The field numbers are those of metrics/v1/metrics.proto and common/v1/common.proto in opentelemetry-proto.

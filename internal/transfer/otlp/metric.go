@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/otlptranslator"
 	"github.com/prometheus/prometheus/model/histogram"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -53,6 +54,8 @@ type point struct {
 	// size is the approximate length of the labels of one of its series.
 	size                int32
 	stale, hasExemplars bool
+	// sender is that of a delta.
+	sender deltamark.Sender
 }
 
 // parseMetric parses a Metric of the scope that is recorded next.
@@ -140,6 +143,9 @@ func (r *Request) parsePoints(s *scope, m *metric, data []byte, metricRule strin
 			key: mix(key, l.hash), message: r.spanOf(f.bytes()), start: d.start, time: d.time, value: d.value,
 			metric: int32(len(r.metrics)), size: int32(size), stale: d.stale, hasExemplars: len(d.exemplars) > 0,
 		})
+		if m.delta {
+			r.noteDelta(s, &r.points[len(r.points)-1], len(r.points) == first+1)
+		}
 	}
 	if len(r.points) > first {
 		record(r, &r.metrics, *m)
@@ -161,8 +167,6 @@ func (r *Request) pointRule(m *metric) string {
 		return fmt.Sprintf("an exponential histogram has the scale %d; it must be at least %d", d.scale, histogram.ExponentialSchemaMin)
 	case m.kind == exponentialHistogram && (d.positive.overflows() || d.negative.overflows()):
 		return "an exponential histogram has a bucket index that does not fit into 32 bits"
-	case m.delta && !d.stale:
-		return r.deltas.check(d.start, d.time)
 	}
 	return ""
 }

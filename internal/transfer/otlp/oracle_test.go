@@ -3,6 +3,7 @@ package otlp
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"math/rand/v2"
@@ -33,8 +34,8 @@ import (
 //  1. A point that Prometheus fails on is rejected alone, and does not count for target_info. Prometheus also drops
 //     the later points of its metric.
 //  2. A point without a value, without a time, or with a time after 2262 is rejected.
-//  3. A delta without a start, or with one after its time, is rejected. One within a millisecond starts a millisecond earlier,
-//     and causes a warning.
+//  3. A delta without a start in an earlier millisecond than its time starts a millisecond before that. One within a
+//     millisecond also causes a warning. Starts are compared without marks.
 //  4. An exponential histogram whose bucket indexes overflow is rejected.
 //  5. An invalid key rejects its point with every strategy. In a resource, it is dropped with a warning.
 //  6. An exemplar without a value is dropped. One without a time gets that of its point.
@@ -50,7 +51,7 @@ import (
 //
 //  11. The values of a key that a list has twice are joined in their order. Prometheus does that only if it escapes
 //     names, and its sort is stable only up to 12 attributes.
-//  12. Consecutive deltas that end in the same millisecond are merged.
+//  12. Deltas of a series that end in the same millisecond are merged.
 type oracle struct {
 	storage.AppenderV2
 	translation
@@ -61,10 +62,8 @@ type oracle struct {
 	// mustWarn and mayWarn are about Outcome.Warning.
 	mustWarn, mayWarn bool
 	incomparable      bool
-	// deltaEnds counts deltas by their time (ms), and shortEnds has the times of those within a millisecond.
-	deltaEnds map[int64]int
-	shortEnds []int64
-	anyShort  bool // among those that stay
+	// anyShort means that a delta that stays lies within a millisecond.
+	anyDelta, anyShort bool
 }
 
 func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *oracle {
@@ -72,7 +71,7 @@ func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *
 	c := config.DefaultOTLPConfig
 	c.PromoteResourceAttributes, c.IgnoreResourceAttributes = s.PromoteResourceAttributes, s.IgnoreResourceAttributes
 	c.PromoteAllResourceAttributes = s.PromoteAllResourceAttributes
-	o := &oracle{t: t, deltaEnds: map[int64]int{}, translation: translation{metadata: map[[4]string]bool{}}, settings: upstream.Settings{
+	o := &oracle{t: t, translation: translation{metadata: map[[4]string]bool{}}, settings: upstream.Settings{
 		AddMetricSuffixes: s.TranslationStrategy.ShouldAddSuffixes(), AllowUTF8: !s.TranslationStrategy.ShouldEscape(),
 		PromoteResourceAttributes: upstream.NewPromoteResourceAttributes(c), KeepIdentifyingResourceAttributes: s.KeepIdentifyingResourceAttributes,
 		ConvertHistogramsToNHCB: s.ConvertHistogramsToNHCB, PromoteScopeMetadata: s.PromoteScopeMetadata, AllowDeltaTemporality: deltas,
@@ -86,15 +85,26 @@ func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *
 			scope.Metrics().RemoveIf(func(m pmetric.Metric) bool { return o.prepareMetric(m) == 0 })
 		}
 	}
-	o.incomparable = o.incomparable || slices.ContainsFunc(o.shortEnds, func(t int64) bool { return o.deltaEnds[t] > 1 }) // 12
-	perResource := max(maxTargetInfo/max(metrics.ResourceMetrics().Len(), 1), 2)                                          // 8
+	perResource := max(maxTargetInfo/max(metrics.ResourceMetrics().Len(), 1), 2) // 8
 	o.settings.LookbackDelta = max(5*time.Minute, 2*time.Duration((o.times.latest-o.times.earliest)/uint64(perResource)+1))
 	warnings, err := upstream.NewPrometheusConverter(o).FromMetrics(t.Context(), metrics, o.settings)
 	if err != nil {
 		t.Fatal(err)
 	}
 	o.mustWarn = o.mustWarn || len(warnings) > 0 || o.anyShort
+	o.incomparable = o.incomparable || o.anyDelta && haveCollision(o.samples) // 12
 	return o
+}
+
+// haveCollision reports whether a series other than target_info has two samples at one time.
+func haveCollision(samples []sample) bool {
+	seen := map[string]bool{}
+	return slices.ContainsFunc(samples, func(s sample) bool {
+		key := fmt.Sprint(s.t, " ", s.labels)
+		collides := seen[key] && !strings.Contains(s.labels, "target_info")
+		seen[key] = true
+		return collides
+	})
 }
 
 // dropInvalidKeys reports whether all keys were valid (5).
@@ -181,17 +191,14 @@ func preparePoints[P anyPoint[P], S anyPoints[P]](o *oracle, m pmetric.Metric, t
 	copied := alone.ResourceMetrics().AppendEmpty().ScopeMetrics().AppendEmpty().Metrics().AppendEmpty()
 	m.CopyTo(copied)
 	stays := func(p P) bool {
-		start, end := p.StartTimestamp(), p.Timestamp()
+		start, end, short := p.StartTimestamp(), p.Timestamp(), false
 		if end == 0 || end > math.MaxInt64 || !o.dropInvalidKeys(p.Attributes()) || !prepare(p) || len(m.Name()+m.Unit()) > maxNameBytes { // 2, 10
 			return false
 		}
 		if temporality == pmetric.AggregationTemporalityDelta && !p.Flags().NoRecordedValue() { // 3
-			if start > end || start < 1e6 || end < 2e6 {
-				return false
-			}
-			if o.deltaEnds[int64(end/1e6)]++; start/1e6 == end/1e6 {
-				p.SetStartTimestamp(start - 1e6)
-				o.shortEnds = append(o.shortEnds, int64(end/1e6))
+			o.anyDelta = true
+			if short = start/1e6 == end/1e6; start < 1e6 || start/1e6 >= end/1e6 {
+				p.SetStartTimestamp(max(end, 1e6) - 1e6)
 			}
 		}
 		if with, ok := any(p).(interface{ Exemplars() pmetric.ExemplarSlice }); ok { // 6
@@ -200,7 +207,7 @@ func preparePoints[P anyPoint[P], S anyPoints[P]](o *oracle, m pmetric.Metric, t
 		pointsOf(copied).RemoveIf(func(P) bool { return true })
 		p.CopyTo(pointsOf(copied).AppendEmpty())
 		_, err := upstream.NewPrometheusConverter(noStorage{}).FromMetrics(o.t.Context(), alone, o.settings) // 1
-		o.anyShort = o.anyShort || err == nil && p.StartTimestamp() != start
+		o.anyShort = o.anyShort || err == nil && short
 		return err == nil
 	}
 	pointsOf(m).RemoveIf(func(p P) bool {

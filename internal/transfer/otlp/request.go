@@ -84,8 +84,8 @@ func (r *Request) parse() {
 		}
 	}
 	r.planTargetInfo()
-	if r.deltas.anyShort && r.err == nil {
-		r.mergeShortDeltas()
+	if r.deltas.mayCollide && r.err == nil {
+		r.mergeCollidingDeltas()
 	}
 	r.parsed = true
 }

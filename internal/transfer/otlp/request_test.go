@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/otlptranslator"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -59,10 +60,10 @@ func TestEachStoredDeltaStartsBeforeItsTime(t *testing.T) {
 		"one of them twice":       {sum, delta(10, 20.2) + delta(20.2, 20.5) + delta(20.2, 20.5), "10-20:2 10-20:2 10-20:2", ""},
 		"a repetition":            {sum, delta(20.2, 20.5) + delta(20.2, 20.5), "19-20:1 19-20:1", ""},
 		"histograms in the same":  {exponentialHistogram, delta(10, 20.2) + delta(20.2, 20.5), "10-20:0", "same millisecond"},
-		"no start":                {sum, delta(0, 20), "", "has no start time; set start_time_unix_nano"},
+		"no start":                {sum, delta(0, 20), "19-20:1", ""},
 		"a start at its time":     {sum, delta(20, 20) + delta(20, 30), "19-20:1 20-30:1", ""},
 		"the same after another":  {sum, delta(20, 20) + delta(10, 20), "10-20:2 10-20:2", ""},
-		"a start after its time":  {sum, delta(21, 20), "", "is after its time; set start_time_unix_nano"},
+		"a start after its time":  {sum, delta(21, 20), "19-20:1", ""},
 		"no value needs no start": {sum, message(1, fixed(3, 20*millisecond), integer(8, 1)), "0-20:NaN", ""},
 	} {
 		x := mustTranslate(t, Settings{}, requestOf("", metricOf("m", tc.kind, deltaTemporality, tc.points)))
@@ -76,11 +77,34 @@ func TestEachStoredDeltaStartsBeforeItsTime(t *testing.T) {
 	}
 }
 
+func TestMarkedDeltasTellTheirSendersApart(t *testing.T) {
+	name, hostA, hostB := stringAttribute(1, serviceName, "shop"), stringAttribute(1, "host", "a"), stringAttribute(1, "host", "b")
+	first := func(resources ...string) sample {
+		hooks, body := allowAll(), ""
+		hooks.MarksDeltas = func() bool { return true }
+		for _, resource := range resources {
+			body += requestOf(resource, metricOf("m", sum, deltaTemporality, numberPoint(fixed(2, testTime-1e9))))
+		}
+		x, err := translate(NewTranslator(Settings{}, 0), body, hooks, map[wire.SeriesKey]string{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return x.samples[0]
+	}
+	a, b := first(name+hostA), first(name+hostB)
+	if deltamark.Start(a.start, a.t) != a.t-1000 || !deltamark.OfTwoSenders(a.start, b.start) || !a.equal(first(hostA+name)) {
+		t.Errorf("%v and %v", a, b)
+	}
+	if both := first(name+hostA, name+hostB, name+hostA); math.Float64frombits(both.bits) != 2 || !both.equal(first(name+hostB, name+hostA)) {
+		t.Errorf("two senders and a repetition give %v", both)
+	}
+}
+
 // The hook marks a tenant for good.
 func TestOnlyDeltasThatCanBeStoredAreAdmitted(t *testing.T) {
 	valid := requestOf("", metricOf("m", sum, deltaTemporality, numberPoint(fixed(2, testTime-1e9))))
-	withoutStart := requestOf("", metricOf("m", sum, deltaTemporality, numberPoint()))
-	for body, want := range map[string]int{valid + valid: 1, valid + "\x0a": 0, withoutStart: 0} {
+	withoutTime := requestOf("", metricOf("m", sum, deltaTemporality, numberPoint(fixed(3, 0))))
+	for body, want := range map[string]int{valid + valid: 1, valid + "\x0a": 0, withoutTime: 0} {
 		hooks, calls := allowAll(), 0
 		hooks.AdmitDeltas = func() error { calls++; return nil }
 		if _, err := translate(NewTranslator(Settings{}, 0), body, hooks, map[wire.SeriesKey]string{}); calls != want {

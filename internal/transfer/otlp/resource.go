@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -29,6 +30,7 @@ type scope struct {
 func (r *Request) parseResource(message []byte) {
 	r.countMessage()
 	r.resources++
+	r.deltas.sender = deltamark.UnknownSender
 	scopeField := r.readResource(&r.ofResource, message)
 	if rule := r.ofResource.rule; rule != "" {
 		r.warn("resource attribute: " + rule)

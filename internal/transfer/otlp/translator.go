@@ -44,13 +44,15 @@ func NewTranslator(s Settings, lookback time.Duration) *Translator {
 	return t
 }
 
-// Hooks are the decisions that Parse leaves to its caller. Both are required.
+// Hooks are the decisions that Parse leaves to its caller. Only MarksDeltas may be nil.
 type Hooks struct {
 	// Reserve is called for the memory that the request holds beside its body. An error fails the request.
 	Reserve func(bytes int64) error
 	// AdmitDeltas is called once, if a valid body has a valid point with delta temporality. An error of kind Invalid
 	// rejects all such points. Any other error fails the request.
 	AdmitDeltas func() error
+	// MarksDeltas reports whether admitted deltas get the marks of package deltamark.
+	MarksDeltas func() bool
 }
 
 // Parse parses an ExportMetricsServiceRequest of less than 4 GiB. The body must not change until the Request is
