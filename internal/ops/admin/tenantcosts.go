@@ -232,7 +232,7 @@ func (tc *tenantCosts) limited(ctx context.Context, total map[quorate.TenantID]T
 		if err != nil { // there are no metadata yet
 			continue
 		}
-		limited := problems.Tenant{ID: t.ID, Name: t.Name, Series: c.ActiveSeries, MaxSeries: l.MaxSeries}
+		limited := problems.Tenant{ID: t.ID, Name: t.Name, Series: c.ActiveSeries, MaxSeries: l.MaxSeries, HasDeltas: t.HasDeltas}
 		for _, set := range l.LabelSets {
 			if set.Limits.MaxSeries > 0 {
 				limited.LabelSets = append(limited.LabelSets, problems.LabelSet{Selector: set.Selector, Series: c.LabelSets[set.Selector], MaxSeries: set.Limits.MaxSeries})

@@ -25,14 +25,22 @@ const (
 	lastingBursts, lastingFor = 3, 30 * time.Second
 )
 
-// losses adds the lasting losses of a tenant.
+// losses adds the lasting losses of a tenant. With deltas, it adds a single conflict too: replicas collide only now and
+// then, and no later sample makes up for a lost delta.
 func (f *finder) losses(t Tenant) {
 	for _, l := range t.Losses {
-		if l.Bursts < lastingBursts || l.Last.Sub(l.Since) < lastingFor || f.Now.After(l.Until) {
+		conflict := l.Reason == ledger.Conflict || l.Reason == ledger.LateConflict
+		ofDeltas, lasts := conflict && t.HasDeltas, l.Bursts >= lastingBursts && l.Last.Sub(l.Since) >= lastingFor
+		if f.Now.After(l.Until) || !lasts && !ofDeltas {
 			continue
 		}
-		if t.Merge != "" && (l.Reason == ledger.Conflict || l.Reason == ledger.LateConflict) {
+		if t.Merge != "" && conflict {
 			continue // the merge is the likely cause, and is reported
+		}
+		todo := remedyOf(l.Reason)
+		if ofDeltas {
+			todo = "Two sources write the same series. If it has deltas, the lost ones are missing from every sum. " +
+				"Give each process its own labels, for example with the resource attribute service.instance.id."
 		}
 		lost := fmt.Sprintf("About %s a minute are lost.", number(60*l.PerSecond))
 		if l.PerSecond == 0 {
@@ -42,7 +50,7 @@ func (f *finder) losses(t Tenant) {
 			ID: fmt.Sprintf("%s%d/%s", lossPrefix, t.ID, l.Reason), Level: Attention, Tenant: t.Name, TenantID: t.ID, Since: l.Since,
 			What:   fmt.Sprintf("Samples%s are rejected (%s)", ofTenant(t), l.Reason),
 			Effect: lost + " The newest: " + l.Example,
-			Todo:   remedyOf(l.Reason), Command: "quorate ctl tenants ledger " + argumentOf(t),
+			Todo:   todo, Command: "quorate ctl tenants ledger " + argumentOf(t),
 		})
 	}
 }

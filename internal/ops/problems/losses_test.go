@@ -30,3 +30,24 @@ func TestOnlyALossThatLastsIsAProblem(t *testing.T) {
 		t.Errorf("the tenant reads %+v", p)
 	}
 }
+
+func TestOneConflictIsAProblemOfATenantWithDeltas(t *testing.T) {
+	now := time.Unix(1_700_000_000, 0)
+	for name, c := range map[string]struct {
+		reason           ledger.Reason
+		deltas, reported bool
+	}{
+		"a conflict":      {ledger.Conflict, true, true},
+		"a late conflict": {ledger.LateConflict, true, true},
+		"another reason":  {ledger.Future, true, false},
+		"without deltas":  {ledger.Conflict, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := finder{Picture: Picture{Now: now}}
+			f.losses(Tenant{Name: "shop", HasDeltas: c.deltas, Losses: []Loss{{Reason: c.reason, Since: now, Last: now, Until: now.Add(time.Minute), Bursts: 1}}})
+			if reported := len(f.list) == 1 && strings.Contains(f.list[0].Todo, "service.instance.id"); reported != c.reported {
+				t.Errorf("%+v", f.list)
+			}
+		})
+	}
+}

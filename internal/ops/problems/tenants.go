@@ -23,6 +23,8 @@ type Tenant struct {
 	Losses  []Loss
 	// Merge names series that its rules for labels merge, if any.
 	Merge string
+	// HasDeltas means that it has stored deltas.
+	HasDeltas bool
 }
 
 // Refused are samples that are refused because they are over a limit.
