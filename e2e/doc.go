@@ -21,7 +21,7 @@
 // No test skips itself. Those that need more than root have a build tag:
 //
 //	freeze    they mount and freeze a file system, which some containers forbid
-//	clients   they use mimirtool, or OpenTelemetry's SDK and collector, which take many minutes to compile
+//	clients   they use mimirtool, or OpenTelemetry's SDKs and collector, which need npm or take many minutes to compile
 //	quiet     they follow two programs second by second, so the machine must be idle
 //
 // The tests with the build tag kubernetes install the Helm chart under a real control plane. They need
