@@ -204,7 +204,7 @@ func TestEqualDeltasOfTwoReplicasAreAddedOrReported(t *testing.T) {
 	require.Equal(t, []string{"map[job:shop] 30"}, s.Query(t, "source", "increase(jobs[1m])", end+1000))
 }
 
-func TestAMirrorCountsTheFirstIncrementOfACounter(t *testing.T) {
+func TestCopiesCountTheFirstIncrementOfACounter(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
 	s.allowDeltas(t, "--all")
@@ -215,4 +215,11 @@ func TestAMirrorCountsTheFirstIncrementOfACounter(t *testing.T) {
 	testwait.For(t, "the mirror", func() bool { return len(s.exported(t, "mirror")) > 0 })
 	require.Equal(t, []string{line}, s.exported(t, "mirror"), "it has no deltas either")
 	require.Equal(t, []string{"map[] 3"}, s.Query(t, "mirror", "increase(failures[1m])", end))
+
+	dir := t.TempDir()
+	_, err := tool(t, "export", "--url="+s.HTTP, "--tenant=source", fmt.Sprint("--from=", end/1000-5), fmt.Sprint("--to=", end/1000+1), "--output="+dir)
+	require.NoError(t, err)
+	_, err = s.take(t, dir, "--tenant=blocks")
+	require.NoError(t, err)
+	require.Equal(t, []string{line}, s.exported(t, "blocks"))
 }

@@ -46,7 +46,7 @@ type ExportConfig struct {
 	// means 2 h, as in Prometheus.
 	BlockSpan time.Duration
 	// StartTimestamps also exports start timestamps, in chunks that Thanos and
-	// Prometheus before 3.14 cannot decode. Those of a tenant with deltas are exported
+	// Prometheus before 3.14 cannot decode. Those of a tenant that uses them are exported
 	// in any case, unless NoStartTimestamps is set.
 	StartTimestamps, NoStartTimestamps bool
 	// AllowIncomplete also exports while the server cannot tell whether samples are
@@ -145,7 +145,12 @@ type exporter struct {
 	windows  []window
 	done     int
 	report   ExportReport
+	// usesStarts means that a response has said that the tenant's queries use start timestamps.
+	usesStarts bool
 }
+
+// errStarts ends the first read of an export whose tenant turns out to use start timestamps.
+var errStarts = fmt.Errorf("%w: the tenant uses start timestamps", errPermanent)
 
 // window is the half-open time range [start, end) of one block, in ms.
 type window struct{ start, end int64 }
@@ -213,6 +218,10 @@ func (x *exporter) exportNext(ctx context.Context, left []window) (int, error) {
 	}
 	if err := x.exportWindow(ctx, w); errors.Is(err, errDeltas) {
 		return 0, x.noteDeltas()
+	} else if errors.Is(err, errStarts) {
+		x.cfg.Logger.Warn("the tenant uses start timestamps, so the blocks have them and need Prometheus 3.14 or later; --no-start-timestamps leaves them out")
+		x.usesStarts = true
+		return 0, nil
 	} else if err != nil {
 		return 0, fmt.Errorf("block from %s to %s: %w", formatTime(w.start), formatTime(w.end), err)
 	}
@@ -321,8 +330,10 @@ func (x *exporter) receive(ctx context.Context, w window) (*spool, error) {
 	if !x.state.Deltas && !x.cfg.NoStartTimestamps {
 		of.onDeltas = func() error { return errDeltas }
 	}
-	if x.cfg.StartTimestamps || x.state.Deltas {
+	if x.cfg.StartTimestamps || x.state.Deltas || x.usesStarts {
 		of.chunks = anyChunks
+	} else if !x.cfg.NoStartTimestamps {
+		of.onStarts = func() error { return errStarts }
 	}
 	err = streamSeries(ctx, &x.cfg.Endpoint, x.client, of, func(lset labels.Labels, chks []chunks.Meta) error {
 		if err := s.add(lset, chks); err != nil {

@@ -63,6 +63,8 @@ type selection struct {
 	partial bool
 	// onDeltas, unless nil, is called before the first series if the tenant has deltas. Its error ends the read.
 	onDeltas func() error
+	// onStarts is like onDeltas, for a tenant whose queries use start timestamps.
+	onStarts func() error
 }
 
 // streamSeries reads series in the order of labels. The chunks of a series are in order
@@ -108,6 +110,11 @@ func streamSeries(ctx context.Context, e *Endpoint, client *http.Client, of sele
 	}
 	if of.onDeltas != nil && resp.Header.Get(writepath.DeltasHeader) != "" {
 		if err := of.onDeltas(); err != nil {
+			return err
+		}
+	}
+	if of.onStarts != nil && resp.Header.Get(writepath.StartsHeader) != "" {
+		if err := of.onStarts(); err != nil {
 			return err
 		}
 	}
