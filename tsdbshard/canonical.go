@@ -132,7 +132,7 @@ func (b *baseCursor) compare(tenant quorate.TenantID, labels []byte) int {
 	if c := cmp.Compare(b.Tenant(), tenant); c != 0 {
 		return c
 	}
-	return compareLabels(b.Labels(), labels)
+	return wire.CompareLabels(b.Labels(), labels)
 }
 
 // logicalMerger merges the series of a view and of its base.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -98,7 +99,7 @@ func (c *chains) load(blocks [][]byte, links []chainLink) {
 		if chunk.Kind(b[0]&recordKindMask) == chunk.Floats {
 			l.times = slabPos(binary.LittleEndian.Uint32(b[at:]))
 			if at += linkBytes; b[0]&recordStarted != 0 {
-				_, starts := bytesSpan(b[at:])
+				_, starts := wire.BytesSpan(b[at:])
 				l.starts, at = l.at+slabPos(at), at+starts
 			}
 			l.values = l.at + slabPos(at)

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -189,7 +190,7 @@ func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
 		}
 	}
 	c := chunk.Chunk{Values: values}
-	if c.Times, _ = cutBytes(readSpan(record.times.from(blocks), &c)); c.MaxTime < r.mint {
+	if c.Times, _ = wire.CutBytes(readSpan(record.times.from(blocks), &c)); c.MaxTime < r.mint {
 		return nil
 	}
 	if err := r.addChunk(&c); err != nil {

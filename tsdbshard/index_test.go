@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // indexRig returns a tenant with 300 series, half of them flushed. The refs of another
@@ -200,7 +201,7 @@ func TestLabelOrderEqualsPrometheus(t *testing.T) {
 	for i, a := range sets {
 		for j, b := range sets {
 			want := sign(labels.Compare(labelsOf(a), labelsOf(b)))
-			require.Equal(t, want, sign(compareLabels(a, b)), "%q and %q", a, b)
+			require.Equal(t, want, sign(wire.CompareLabels(a, b)), "%q and %q", a, b)
 			x, _ := c.ids(uint32(i))
 			y, _ := c.ids(uint32(j))
 			require.Equal(t, want, sign(c.compareIDs(x, y)), "%q and %q", a, b)

@@ -1,7 +1,6 @@
 package tsdbshard
 
 import (
-	"bytes"
 	"hash/maphash"
 
 	"github.com/quorate/quorate/internal/base/hashindex"
@@ -100,21 +99,7 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 func (t *labelTable) lookup(seed maphash.Seed, tn *tenant, name, value string) (uint32, bool) {
 	var room [128]byte
 	encoded := wire.AppendLabel(room[:0], name, value)
-	n, rest := cutBytes(encoded)
-	v, _ := cutBytes(rest)
+	n, rest := wire.CutBytes(encoded)
+	v, _ := wire.CutBytes(rest)
 	return t.find(labelHash(seed, tn.index, encoded), tn.index, n, v)
-}
-
-// compareLabels orders canonical label sets as labels.Compare does: pair by pair, name
-// before value, a prefix before its continuation.
-func compareLabels(a, b []byte) int {
-	for len(a) > 0 && len(b) > 0 {
-		var x, y []byte
-		x, a = cutBytes(a)
-		y, b = cutBytes(b)
-		if c := bytes.Compare(x, y); c != 0 {
-			return c
-		}
-	}
-	return len(a) - len(b)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -136,18 +137,18 @@ func readRecord(blocks [][]byte, at slabPos, c *chunk.Chunk) (before slabPos) {
 	c.Kind, c.Times, c.Starts = chunk.Kind(head&recordKindMask), nil, nil
 	if c.Kind != chunk.Floats {
 		b = readSpan(b, c)
-		c.Values, _ = cutBytes(b)
+		c.Values, _ = wire.CutBytes(b)
 		return before
 	}
 	times := readSpan(slabPos(binary.LittleEndian.Uint32(b)).from(blocks), c)
-	c.Times, _ = cutBytes(times)
+	c.Times, _ = wire.CutBytes(times)
 	b = b[linkBytes:]
 	if head&recordStarted != 0 {
 		n, k := binary.Uvarint(b)
 		end := k + int(n)
 		c.Starts, b = b[k:end:end], b[end:]
 	}
-	c.Values, _ = cutBytes(b)
+	c.Values, _ = wire.CutBytes(b)
 	return before
 }
 

@@ -3,6 +3,8 @@ package tsdbshard
 import (
 	"encoding/binary"
 	"unsafe"
+
+	"github.com/quorate/quorate/internal/wire"
 )
 
 const (
@@ -77,27 +79,8 @@ func (p slabPos) from(blocks [][]byte) []byte {
 // bytes returns the bytes that addBytes stored at a position.
 func (p slabPos) bytes(blocks [][]byte) []byte {
 	b := p.from(blocks)
-	from, to := bytesSpan(b)
+	from, to := wire.BytesSpan(b)
 	return b[from:to:to]
-}
-
-// bytesSpan returns the start and end of the first length-prefixed byte string in b.
-func bytesSpan(b []byte) (from, to int) {
-	if b[0] < 0x80 {
-		return 1, 1 + int(b[0])
-	}
-	return longSpan(b)
-}
-
-func longSpan(b []byte) (from, to int) {
-	n, k := binary.Uvarint(b)
-	return k, k + int(n)
-}
-
-// cutBytes cuts the first length-prefixed byte string off b, which must contain one.
-func cutBytes(b []byte) (head, rest []byte) {
-	from, to := bytesSpan(b)
-	return b[from:to:to], b[to:]
 }
 
 // textOf returns immutable bytes as a string without copying them. Callers pass bytes

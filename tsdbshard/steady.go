@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -53,7 +54,7 @@ func (r *steadyReader) ofLive(parts []part, blocks [][]byte, records []floatReco
 	}
 	for i := len(records) - 1; i >= 0; i-- {
 		c := chunk.Chunk{Values: records[i].values.bytes(blocks)}
-		if c.Times, _ = cutBytes(readSpan(records[i].times.from(blocks), &c)); !r.addChunk(&c) {
+		if c.Times, _ = wire.CutBytes(readSpan(records[i].times.from(blocks), &c)); !r.addChunk(&c) {
 			return nil
 		}
 	}

@@ -200,8 +200,8 @@ func (t *table) is(ref, tenantIndex uint32, canonical []byte) bool {
 			return false
 		}
 		var name, value []byte
-		name, canonical = cutBytes(canonical)
-		value, canonical = cutBytes(canonical)
+		name, canonical = wire.CutBytes(canonical)
+		value, canonical = wire.CutBytes(canonical)
 		if !t.labels.is(id, tenantIndex, name, value) {
 			return false
 		}

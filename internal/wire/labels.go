@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 
@@ -21,6 +22,45 @@ func AppendLabel[T string | []byte](dst []byte, name, value T) []byte {
 	dst = append(dst, name...)
 	dst = binary.AppendUvarint(dst, uint64(len(value)))
 	return append(dst, value...)
+}
+
+// CutBytes cuts a byte string with its uvarint length off b, such as a name or a value of canonical
+// labels. It is for bytes that were checked, and may panic on others.
+func CutBytes(b []byte) (head, rest []byte) {
+	from, to := BytesSpan(b) // keeps this function short enough to be inlined
+	return b[from:to:to], b[to:]
+}
+
+// BytesSpan returns the start and end of the byte string that CutBytes would cut off b.
+func BytesSpan(b []byte) (from, to int) {
+	if b[0] < 0x80 {
+		return 1, 1 + int(b[0])
+	}
+	return longSpan(b)
+}
+
+func longSpan(b []byte) (from, to int) {
+	n, k := binary.Uvarint(b)
+	return k, k + int(n)
+}
+
+// CompareLabels orders canonical labels that were checked, as labels.Compare does: pair by pair, name
+// before value, a prefix before its continuation.
+func CompareLabels(a, b []byte) int {
+	for len(a) > 0 && len(b) > 0 {
+		// Most names and values of neighbours are equal. Such a one is skipped together with its length.
+		if _, end := BytesSpan(a); end <= len(b) && string(a[:end]) == string(b[:end]) {
+			a, b = a[end:], b[end:]
+			continue
+		}
+		var x, y []byte
+		x, a = CutBytes(a)
+		y, b = CutBytes(b)
+		if c := bytes.Compare(x, y); c != 0 {
+			return c
+		}
+	}
+	return len(a) - len(b)
 }
 
 // ShardHash returns the hash that determines a series' shard: xxhash64 with seed 0 over

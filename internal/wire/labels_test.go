@@ -103,3 +103,13 @@ func TestTheShardHashIsTheSameFunctionForEveryLength(t *testing.T) {
 		joined = append(joined, byte(n))
 	}
 }
+
+func TestCutBytesAtEveryLengthOfThePrefix(t *testing.T) {
+	for _, length := range []int{0, 1, 127, 128, 16383, 16384} {
+		name := strings.Repeat("n", length)
+		head, rest := CutBytes(AppendLabel(nil, name, "v"))
+		require.Equal(t, name, string(head))
+		require.Equal(t, length, cap(head), "an append would overwrite the rest")
+		require.Equal(t, "\x01v", string(rest))
+	}
+}

@@ -146,7 +146,7 @@ func (w *CanonicalWriter) check(tenant quorate.TenantID, canonical []byte, chunk
 	if err := wire.CheckLabels(canonical); err != nil {
 		return err
 	}
-	if len(w.tenants) > 0 && (tenant < w.tenant.id || tenant == w.tenant.id && compareLabels(w.canonical, canonical) >= 0) {
+	if len(w.tenants) > 0 && (tenant < w.tenant.id || tenant == w.tenant.id && wire.CompareLabels(w.canonical, canonical) >= 0) {
 		return errOrder
 	}
 	if err := checkChunks(chunks); err != nil {

@@ -31,9 +31,9 @@ type indexWriter struct {
 
 	// For the current tenant:
 	table pairTable
-	rows  rowBuffer[byte] // for each series: provisional pair numbers, then the shapes in their final encoding
-	total int             // number of labels of all series
-	n     int             // number of series
+	rows  rowBuffer // for each series: provisional pair numbers, then the shapes in their final encoding
+	total int       // number of labels of all series
+	n     int       // number of series
 
 	numbers []uint32 // scratch
 	row     []byte   // scratch

@@ -1,13 +1,13 @@
 package block
 
 import (
-	"bytes"
 	"encoding/binary"
 	"hash/maphash"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // A label pair is a name with a value. The pairs of a tenant are numbered in the order
@@ -160,30 +160,9 @@ func (t *pairTable) labelNumbers(canonical []byte, values []string) []uint32 {
 
 // cutLabel cuts the first label off canonical labels that were checked.
 func cutLabel(b []byte) (name, value, rest []byte) {
-	name, b = cutText(b)
-	value, rest = cutText(b)
+	name, b = wire.CutBytes(b)
+	value, rest = wire.CutBytes(b)
 	return name, value, rest
-}
-
-func cutText(b []byte) (text, rest []byte) {
-	if n := int(b[0]); n < 0x80 {
-		return b[1 : 1+n], b[1+n:]
-	}
-	n, at := binary.Uvarint(b)
-	return b[at : at+int(n)], b[at+int(n):]
-}
-
-// compareLabels orders canonical labels that were checked, as labels.Compare does.
-func compareLabels(a, b []byte) int {
-	for len(a) > 0 && len(b) > 0 {
-		var x, y []byte
-		x, a = cutText(a)
-		y, b = cutText(b)
-		if string(x) != string(y) {
-			return bytes.Compare(x, y)
-		}
-	}
-	return len(a) - len(b)
 }
 
 // nameEntry is a label name of a tenant. Its pairs are [first, first+values).

@@ -113,7 +113,7 @@ func (t *tenantVerifier) series(e tenantEntry) error {
 		if err := wire.CheckLabels(labels); err != nil {
 			return fmt.Errorf("%w: series %d: %w", ErrDamaged, i, err)
 		}
-		if t.cursor.Tenant() != e.id || i > 0 && compareLabels(previous, labels) >= 0 {
+		if t.cursor.Tenant() != e.id || i > 0 && wire.CompareLabels(previous, labels) >= 0 {
 			return fmt.Errorf("%w: series %d is out of order", ErrDamaged, i)
 		}
 		previous = append(previous[:0], labels...)
