@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the real vmagent, which many use in the place of a Prometheus that only
 # scrapes and forwards, into a directory; or another program of its module: vmalert, which
-# evaluates rules, or victoria-metrics, with which benchmarks compare:
+# evaluates rules, or victoria-metrics and vmctl, with which benchmarks compare:
 #
 #   tools/vmagent/build.sh DIR [PROGRAM]
 #
