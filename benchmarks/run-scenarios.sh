@@ -22,6 +22,9 @@ for name in "${@:-restart beside-queries cluster-write cluster-idle}"; do
 		elif [ "$scenario" = cold ] || [ "$scenario" = archive-write ]; then
 			[ -n "${QUORATE_MINIO:-}" ] || tools/minio/install.sh "$tmp"
 			more=(--minio "${QUORATE_MINIO:-$tmp/minio/bin/minio}")
+		elif [ "$scenario" = import ]; then
+			[ -n "${QUORATE_MINIO:-}" ] || tools/minio/install.sh "$tmp"
+			more=(--minio "${QUORATE_MINIO:-$tmp/minio/bin/minio}" --peers "$tmp")
 		elif [ "$scenario" = node-exporter ]; then
 			[ -n "${QUORATE_NODE_EXPORTER:-}" ] || tools/node-exporter/install.sh "$tmp"
 			more=(--exporter "${QUORATE_NODE_EXPORTER:-$tmp/node_exporter}")

@@ -36,6 +36,8 @@ type commandLine struct {
 
 	RawReads rawReads `cmd:"" help:"Exports and range selectors beside VictoriaMetrics, and remote read beside Prometheus."`
 
+	Import blockImport `cmd:"" help:"Blocks from a bucket by quorate import, beside vmctl into VictoriaMetrics."`
+
 	Cold         coldDays     `cmd:"" help:"Restore a year from a bucket, and query it in place."`
 	ArchiveWrite archiveWrite `cmd:"" help:"What an archive costs writes."`
 
