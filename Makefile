@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog outage growth upgrade bench compare prometheus ci soak clean
+.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog outage growth upgrade moving bench compare prometheus ci soak clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -85,6 +85,9 @@ growth: ## three nodes grow to six without a command, under a real Prometheus; a
 
 upgrade: ## a cluster of the last release is upgraded under load; needs the git history
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -v -run=^TestAClusterOfTheLastRelease .
+
+moving: ## buckets of the real Thanos and Cortex are imported and compared; five minutes once both are built
+	cd e2e && $(GO) test -tags=moving -count=1 -timeout=0 -v -run='^TestABucketOf(Thanos|Cortex)Moves' .
 
 bench: ## the load W1: 100k series x 100 rounds against a server built here
 	benchmarks/run-w1.sh

@@ -25,7 +25,13 @@ const (
 // startMinio starts a real S3 server with the bucket of bucketURL, and returns its address.
 func startMinio(t *testing.T) string {
 	t.Helper()
-	binary, dir, address := os.Getenv("QUORATE_MINIO"), t.TempDir(), testport.FreeAddress(t)
+	return startMinioIn(t, t.TempDir())
+}
+
+// startMinioIn is startMinio on a directory that may have objects already.
+func startMinioIn(t *testing.T, dir string) string {
+	t.Helper()
+	binary, address := os.Getenv("QUORATE_MINIO"), testport.FreeAddress(t)
 	if binary == "" {
 		build(t, "../tools/minio", "./install.sh", dir)
 		binary = filepath.Join(dir, "minio/bin/minio")

@@ -16,6 +16,8 @@
 //	QUORATE_ALERTMANAGER     the real Alertmanager; default: Debian's prometheus-alertmanager
 //	QUORATE_COLLECTOR        a real OpenTelemetry collector; default: ../tools/collector/build.sh
 //	QUORATE_MIMIRTOOL        the real mimirtool; default: ../tools/mimirtool/build.sh
+//	QUORATE_THANOS           the real Thanos; default: ../tools/thanos/build.sh
+//	QUORATE_CORTEX           the real Cortex; default: ../tools/cortex/build.sh
 //	QUORATE_SOAK             1 runs the long form of each test: more rounds, longer loads; use -parallel 1
 //
 // No test skips itself. Those that need more than root have a build tag:
@@ -26,6 +28,9 @@
 //
 // The tests with the build tag kubernetes install the Helm chart under a real control plane. They need
 // its programs on the PATH, and QUORATE_MINIO; `make test-kubernetes` installs those and runs them.
+//
+// The tests with the build tag moving import buckets that the real Thanos and Cortex have written.
+// `make moving` runs them. QUORATE_MOVING_KEEP names a folder that keeps Thanos' bucket for the next run.
 //
 // The tests with the build tag faults take too long for CI. `make growth`, `make backlog`, `make outage`, `make upgrade` and
 // `make ha-pair` run one each. `make faults` puts a cluster under random faults
