@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -206,7 +207,15 @@ func (i *importer) sendAll(ctx context.Context, d *deleter) error {
 	if err := i.blocks.start(ctx, i.out.sender); err != nil {
 		return err
 	}
+	day := int64(math.MinInt64)
 	for _, group := range groups(i.parts) {
+		// A new day removes copies, which a run after a kill would download again unless it knows that they were sent.
+		if next := blockmerge.DayOf(group[0].span.Min); next != day && len(i.cfg.Buckets) > 0 && slices.ContainsFunc(group, isPending) {
+			if err := i.out.save(); err != nil {
+				return err
+			}
+			day = next
+		}
 		if d != nil {
 			if err := i.clear(ctx, d, group); err != nil {
 				return err
@@ -220,6 +229,8 @@ func (i *importer) sendAll(ctx context.Context, d *deleter) error {
 	}
 	return nil
 }
+
+func isPending(p *part) bool { return !p.done }
 
 // send sends the rest of a part. It returns after all of it was acknowledged.
 func (i *importer) send(ctx context.Context, p *part) (err error) {
