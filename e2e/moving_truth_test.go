@@ -210,15 +210,15 @@ func (m movedSeries) checkCounter(days stretch) error {
 	return nil
 }
 
-// isBesideReset reports whether a time lies inside a downsampled interval with a restart. The importer adds
-// points there to put the reset back. It cannot know their times, so only the whole interval can be right.
+// isBesideReset reports whether a time begins a downsampled interval with a restart, or lies inside it. The importer
+// puts the value from before the reset there. It cannot know its time, so only the step over the whole can be right.
 func (m movedSeries) isBesideReset(at time.Duration) bool {
 	resolution := resolutionAt(at)
 	if resolution == 0 {
 		return false
 	}
-	last := at.Truncate(resolution) + resolution - time.Millisecond // where Thanos has its point
-	return at != last && m.target.startedAt(last) > last-resolution
+	last := (at + time.Millisecond).Truncate(resolution) + resolution - time.Millisecond // where Thanos has its next point
+	return m.target.startedAt(last+maxDelay) > last-resolution
 }
 
 // stepBounds returns by how much time's worth a counter's step between two points may be too small or too large.
@@ -240,11 +240,11 @@ func (m movedSeries) stepBounds(from, to time.Duration) (less, more time.Duratio
 			less += max(0, restart-from)
 		}
 	}
-	// Thanos keeps no raw values beside a histogram's counter, so the size of a reset is an estimate.
-	// Its error shows where the chunk ends.
+	// From a histogram's reset to the end of its chunk, the points are means. They lag by half an interval, and the
+	// rest of the time before the reset is lost.
 	const maxChunkPoints = 200
 	if m.native && m.target.restartEvery > 0 && m.target.startedAt(to) > from-maxChunkPoints*resolution {
-		more += 2 * resolution
+		less, more = less+2*resolution, more+resolution
 	}
 	return less, more
 }

@@ -1,7 +1,6 @@
 package blockmerge
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -48,11 +47,15 @@ func (o *Options) kindOf(n *naming, own labels.Labels) metricKind {
 }
 
 // aggregates are the points of a downsampled chunk (see tsdbblock.Aggregates).
-type aggregates struct{ count, sum, min, max, counter []sample }
+type aggregates struct {
+	count, sum, min, max, counter []sample
+	resolution                    int64 // ms
+}
 
 // appendDownsampled appends the samples that stand for a downsampled chunk.
-func appendDownsampled(to []sample, chunk tsdbblock.Chunk, kind metricKind) ([]sample, error) {
+func appendDownsampled(to []sample, chunk tsdbblock.Chunk, resolution int64, kind metricKind) ([]sample, error) {
 	a, err := decodeAggregates(chunk)
+	a.resolution = resolution
 	switch {
 	case err != nil || len(a.sum) == 0:
 		return to, err
@@ -77,7 +80,7 @@ func decodeAggregates(chunk tsdbblock.Chunk) (a aggregates, err error) {
 		}
 		return points
 	}
-	a = aggregates{decode(parts.Count), decode(parts.Sum), decode(parts.Min), decode(parts.Max), decode(parts.Counter)}
+	a = aggregates{count: decode(parts.Count), sum: decode(parts.Sum), min: decode(parts.Min), max: decode(parts.Max), counter: decode(parts.Counter)}
 	if err != nil || len(a.sum) == 0 {
 		return a, err
 	}
@@ -125,7 +128,8 @@ func (a *aggregates) isGauge() bool {
 		n, p := len(a.min)-back, len(points)-back
 		peak := max(a.max[n].v, a.max[n-1].v)
 		moved := peak - min(a.min[n].v, a.min[n-1].v)
-		fallsFar = fallsFar || 2*a.min[n].v <= peak
+		afterGap := a.min[n].t-a.min[n-1].t > a.resolution // in which a counter may have risen again
+		fallsFar = fallsFar || afterGap || 2*a.min[n].v <= peak
 		if points[p].v-points[p-1].v > moved+rounding*points[p].v {
 			falls++
 		}
@@ -136,7 +140,7 @@ func (a *aggregates) isGauge() bool {
 
 // appendCounter appends samples that have the increases of Thanos' counter. That counter hides its resets, and
 // begins anew in each chunk, which PromQL would take for a reset. So the resets are put back, going from the last raw value
-// to the first. Each gets a sample of the value that was reached before it.
+// to the first.
 func (a *aggregates) appendCounter(to []sample) []sample {
 	points, last := a.counterPoints()
 	first, begin := points[0].v, len(to)
@@ -159,7 +163,7 @@ func (a *aggregates) appendCounter(to []sample) []sample {
 		s := sample{t: p.t, v: min(max(p.v-hidden, 0), later.v)}
 		if before := plausible(p.v - peak); p.v <= hidden+tolerance && before < hidden-tolerance {
 			s.v = p.v - before
-			to = appendReset(to, s, max(hidden-before, s.v), later)
+			to = a.appendReset(to, &s, max(hidden-before, s.v), later)
 			hidden = before
 		}
 		to, later = append(to, s), s
@@ -169,51 +173,18 @@ func (a *aggregates) appendCounter(to []sample) []sample {
 }
 
 // appendReset appends, the latest first, what lies between two samples of a counter that has risen to a peak and was reset.
-func appendReset(to []sample, before sample, peak float64, after sample) []sample {
-	middle := before.t + (after.t-before.t)/2
-	if after.v >= peak && middle+1 < after.t { // no fall would show
-		to = append(to, sample{t: middle + 1})
+// If it can, it gives the peak to the earlier sample, because each further sample changes how far PromQL extrapolates.
+func (a *aggregates) appendReset(to []sample, before *sample, peak float64, after sample) []sample {
+	distance := after.t - before.t
+	middle := after.t - min(distance, a.resolution)/2
+	if after.v >= peak && before.t < middle && middle < after.t { // no fall would show
+		to = append(to, sample{t: middle})
 	}
-	if peak > before.v && middle > before.t {
-		to = append(to, sample{t: middle, v: peak})
+	switch {
+	case distance <= a.resolution:
+		before.v = peak
+	case peak > before.v && middle-1 > before.t: // another replica may have lower values in the gap
+		to = append(to, sample{t: middle - 1, v: peak})
 	}
 	return to
-}
-
-// appendHistogramCounter appends the counter of a native histogram. Thanos keeps no raw value of it, so a reset shows only in
-// a mean that is below the counter. The series then begins anew at zero, and stays below its true value until the chunk ends.
-func (a *aggregates) appendHistogramCounter(to []sample) ([]sample, error) {
-	var hidden *histogram.FloatHistogram
-	previous := 0.0
-	for n, s := range a.counter {
-		total := s.fh
-		s.fh = total.Copy()
-		if hidden != nil {
-			if _, _, _, err := s.fh.Sub(hidden); err != nil {
-				return to, errors.Join(tsdbblock.ErrDamaged, err)
-			}
-			withoutNegatives(s.fh)
-		}
-		s.v = s.fh.Count
-		s.forgetReset()
-		to = append(to, s)
-		wasReset := a.sum[n].v/a.count[n].v < previous*(1-rounding)
-		previous = s.v
-		if wasReset && s.v > 0 {
-			zero := &histogram.FloatHistogram{Schema: total.Schema, ZeroThreshold: total.ZeroThreshold, CustomValues: total.CustomValues}
-			to = append(to, sample{t: s.t + 1, fh: zero})
-			hidden, previous = total, 0
-		}
-	}
-	return to, nil
-}
-
-// withoutNegatives removes what rounding has left of a subtraction. The server rejects negative counts.
-func withoutNegatives(h *histogram.FloatHistogram) {
-	h.Count, h.ZeroCount = max(h.Count, 0), max(h.ZeroCount, 0)
-	for _, buckets := range [][]float64{h.PositiveBuckets, h.NegativeBuckets} {
-		for n := range buckets {
-			buckets[n] = max(buckets[n], 0)
-		}
-	}
 }

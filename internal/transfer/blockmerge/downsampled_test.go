@@ -67,7 +67,7 @@ func upsample(t *testing.T, raw []point, resolution int64, kind metricKind) (sam
 	t.Helper()
 	for _, c := range downsample(raw, resolution).Chunks {
 		var err error
-		samples, err = appendDownsampled(samples, tsdbblock.Chunk{Encoding: c.Chunk.Encoding(), Data: c.Chunk.Bytes()}, kind)
+		samples, err = appendDownsampled(samples, tsdbblock.Chunk{Encoding: c.Chunk.Encoding(), Data: c.Chunk.Bytes()}, resolution, kind)
 		require.NoError(t, err)
 	}
 	return samples
@@ -89,15 +89,18 @@ func TestADownsampledCounterKeepsItsIncreaseAcrossResetsAndChunks(t *testing.T) 
 		}
 		got := upsample(t, raw, resolution, probablyCounter)
 		require.Len(t, inOrder(slices.Clone(got)), len(got), "seed %d", seed)
-		require.Equal(t, asSamples([]point{raw[0], raw[len(raw)-1]}), []sample{got[0], got[len(got)-1]}, "seed %d: it joins raw days", seed)
+		require.Equal(t, asSamples(raw[len(raw)-1:]), got[len(got)-1:], "seed %d: it joins raw days", seed)
 		_, wantResets := increaseOf(asSamples(raw))
 		_, resets := increaseOf(got)
 		require.LessOrEqual(t, resets, wantResets, "seed %d", seed)
 		for end := midnight + 5*hour; end < midnight+2*Day; end += 5 * hour {
 			want, _ := increaseOf(within(asSamples(raw), Span{0, end - 1}))
 			increase, _ := increaseOf(within(got, Span{0, end - 1}))
-			require.InDelta(t, want, increase, 1e-5, "seed %d", seed)
+			require.InDelta(t, want, increase+got[0].v-raw[0].V, float64(resolution/minute), "seed %d: a peak comes at most an interval early", seed)
 		}
+		want, _ := increaseOf(asSamples(raw))
+		increase, _ := increaseOf(slices.Concat(asSamples(raw[:1]), got))
+		require.InDelta(t, want, increase, 1e-5, "seed %d", seed)
 	}
 }
 
@@ -135,7 +138,16 @@ func TestAGaugeWithACountersNameThatRarelyFallsKeepsItsValues(t *testing.T) {
 	}
 }
 
-func TestADownsampledHistogramThatWasResetEndsBelowItsRawValue(t *testing.T) {
+func TestACounterThatIsResetDuringAnOutageStaysACounter(t *testing.T) {
+	raw := slices.Concat(scrapes(midnight, midnight+hour), scrapes(midnight+5*hour, midnight+6*hour))
+	for n := range raw {
+		raw[n].V = float64(1000 + n - n/60*200)
+	}
+	got := upsample(t, raw, 5*minute, probablyCounter)
+	require.Equal(t, asSamples(raw[len(raw)-1:]), got[len(got)-1:])
+}
+
+func TestADownsampledHistogramCountsAResetOnce(t *testing.T) {
 	raw := scrapes(midnight, midnight+10*hour)
 	for n := range raw {
 		raw[n].V = float64((1000 + n) % 1302) // one observation a minute
@@ -157,5 +169,6 @@ func TestADownsampledHistogramThatWasResetEndsBelowItsRawValue(t *testing.T) {
 	next := sample{t: midnight + 10*hour, v: raw[len(raw)-1].V + 1}
 	increase, resets := increaseOf(append(got, next))
 	require.Equal(t, 1, resets)
-	require.InDelta(t, 595+5, increase, 5, "at most two intervals too many")
+	require.InDelta(t, 595-5, increase, 5, "at most two intervals too few")
+	require.InDelta(t, next.v-3, got[len(got)-1].v, 0, "the last mean")
 }

@@ -117,7 +117,7 @@ func (p *piece) appendSamples(to []sample) (_ []sample, err error) {
 // appendChunk appends the samples of a chunk. Downsampled blocks may have raw chunks too.
 func (p *piece) appendChunk(to []sample, c tsdbblock.Chunk) ([]sample, error) {
 	if c.Encoding == tsdbblock.Downsampled {
-		return appendDownsampled(to, c, p.kind)
+		return appendDownsampled(to, c, p.block.Resolution().Milliseconds(), p.kind)
 	}
 	chunk, err := c.Samples()
 	if err != nil {

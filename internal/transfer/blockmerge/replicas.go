@@ -94,7 +94,13 @@ func (f *filler) fillGap(to []sample, g *gap) []sample {
 	if g.after != nil {
 		g.after.forgetReset()
 	}
-	return append(to, f.samples[first:end]...)
+	to = append(to, f.samples[first:end]...)
+	for _, marker := range g.markers {
+		if last := to[len(to)-1]; marker.t > last.t && !last.isStale() {
+			to = append(to, marker)
+		}
+	}
+	return to
 }
 
 func (g *gap) distanceToEnd(t int64) int64 {
