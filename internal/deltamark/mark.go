@@ -5,11 +5,18 @@ import "github.com/quorate/quorate"
 // Format is the first format in which every node knows marks.
 const Format quorate.Format = 17
 
-// A marked start is the real one minus (2 + sender) << timeBits. The highest lies before the year 1413.
+// From its highest bits to its lowest, a marked start has the tag, the sender and the real start.
+//
+// Earlier releases stored any number as a start, so the tag keeps clear of what senders give by mistake, such as the
+// zero time of their language in any unit. As nanoseconds, marks would lie in 1826 and 1827. They stay above -2^62,
+// where a varint takes another byte.
 const (
-	timeBits  = 44 // milliseconds until the year 2527
-	timeMask  = 1<<timeBits - 1
-	maxSender = 1<<10 - 1
+	timeBits   = 44 // milliseconds until the year 2527
+	timeMask   = 1<<timeBits - 1
+	senderBits = 10
+	maxSender  = 1<<senderBits - 1
+	tagShift   = timeBits + senderBits
+	tag        = -251
 )
 
 // Sender tells apart the processes that write one series. Two of them get the same number once in 1023 cases.
@@ -26,13 +33,11 @@ func Mark(start int64, by Sender) int64 {
 	if start <= 0 || start > timeMask {
 		return start
 	}
-	return start - (2+int64(by))<<timeBits
+	return tag<<tagShift | int64(by)<<timeBits | start
 }
 
 // IsMarked reports whether a stored start is that of a delta.
-func IsMarked(stored int64) bool {
-	return stored < -1<<timeBits && stored >= -(2+maxSender)<<timeBits
-}
+func IsMarked(stored int64) bool { return stored>>tagShift == tag }
 
 // Start returns the real start of a sample at a time. That of a delta always lies before the time.
 func Start(stored, time int64) int64 {
@@ -69,5 +74,5 @@ func senderOf(stored int64) Sender {
 	if !IsMarked(stored) {
 		return UnknownSender
 	}
-	return Sender(-(stored >> timeBits) - 2)
+	return Sender(stored >> timeBits & maxSender)
 }
