@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/transfer/writeproto"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -25,6 +26,7 @@ type batch struct {
 	counts  counts
 	extras  bool // it has exemplars or metadata
 	starts  bool // a sample has a start timestamp
+	marks   bool // one of them is marked as that of a delta
 	// labels are those of the current series. It is started in the request with its first row,
 	// and histogram is the kind of its samples there.
 	labels             labels.Labels
@@ -58,7 +60,7 @@ func (b *batch) prepare(histogram bool) {
 func (b *batch) add(it chunkenc.Iterator, kind chunkenc.ValueType) error {
 	b.prepare(kind != chunkenc.ValFloat)
 	start := it.AtST()
-	b.starts = b.starts || start != 0
+	b.starts, b.marks = b.starts || start != 0, b.marks || deltamark.IsMarked(start)
 	switch kind {
 	case chunkenc.ValFloat:
 		t, v := it.At()
@@ -103,6 +105,6 @@ func (b *batch) full(samples int) bool {
 func (b *batch) encode() []byte {
 	body := s2.EncodeSnappy(nil, b.request.Finish())
 	b.request.Reset()
-	b.counts, b.extras, b.starts, b.started = counts{}, false, false, false
+	b.counts, b.extras, b.starts, b.marks, b.started = counts{}, false, false, false, false
 	return body
 }

@@ -6,11 +6,16 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
 // errDeltas ends the first read of an export whose tenant turns out to have deltas.
 var errDeltas = fmt.Errorf("%w: the tenant has deltas", errPermanent)
+
+// errMarks ends an import into a server that would take the marks of deltas for starts long ago. The import cannot
+// resolve them instead, since the predecessor of a delta may lie in a file that it reads later.
+var errMarks = fmt.Errorf("the source has marked deltas, which need a Quorate with format %d: upgrade the receiving cluster, or import from a running server", deltamark.Format)
 
 // noteDeltas makes the remaining blocks have start timestamps. It records that before the first of them is written.
 func (x *exporter) noteDeltas() error {
@@ -50,8 +55,22 @@ func isExportOfDeltas(dir string) bool {
 
 // checkDeltas returns an error if the server would reject deltas. It sends no samples.
 func (s *sender) checkDeltas(ctx context.Context) error {
-	_, err := s.send(ctx, &request{body: newBatch().encode(), starts: true, deltas: true})
+	o, err := s.send(ctx, &request{body: newBatch().encode(), starts: true, deltas: true})
+	if o.takesMarks {
+		s.takesMarks.Store(true)
+	}
 	return err
+}
+
+// checkMarks returns an error unless the server takes the marks of deltas. It sends no samples.
+func (s *sender) checkMarks(ctx context.Context) error {
+	if s.takesMarks.Load() {
+		return nil
+	}
+	if err := s.checkDeltas(ctx); err != nil || s.takesMarks.Load() {
+		return err
+	}
+	return fmt.Errorf("write to %s: %w", s.endpoint.name(), errMarks)
 }
 
 // warnOfStarts tells the user once that the server may ignore start timestamps.

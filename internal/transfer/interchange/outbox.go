@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,6 +27,8 @@ type request struct {
 	extras bool
 	// starts means that it has start timestamps, and deltas that its source has deltas.
 	starts, deltas bool
+	// marks means that some of its starts are marked.
+	marks bool
 	// position is the position after the last series that is complete with this
 	// request.
 	position uint64
@@ -68,6 +71,7 @@ func newOutbox(cancel context.CancelFunc, i *importer) *outbox {
 		sender: &sender{
 			endpoint: &i.cfg.Endpoint, client: i.cfg.Endpoint.client(i.cfg.Concurrency),
 			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger}, stored: i.stored != nil, warned: new(sync.Once),
+			takesMarks: new(atomic.Bool),
 		},
 	}
 	o.idle = sync.NewCond(&o.mu)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -34,6 +35,8 @@ type sender struct {
 	// stored means that the series come from files of Quorate.
 	stored bool
 	warned *sync.Once // of start timestamps
+	// takesMarks means that the server has said so; see writepath.TakesMarks.
+	takesMarks *atomic.Bool
 }
 
 // to returns a sender for another tenant, or s if the name is empty.
@@ -41,7 +44,9 @@ func (s *sender) to(tenant string) *sender {
 	if tenant == "" {
 		return s
 	}
-	return &sender{endpoint: s.endpoint.of(tenant), client: s.client, retrier: s.retrier, stored: s.stored, warned: s.warned}
+	other := *s
+	other.endpoint = s.endpoint.of(tenant)
+	return &other
 }
 
 // newWrite returns the request for a body of an import.
@@ -63,11 +68,18 @@ type outcome struct {
 	refusal *StatusError
 	// rewrites means that the tenant's settings change or drop series.
 	rewrites bool
+	// takesMarks means that the answer has writepath.TakesMarks.
+	takesMarks bool
 }
 
 // send sends one request. A 400 is not an error but an
 // outcome: the server has stored all samples that it did not refuse.
 func (s *sender) send(ctx context.Context, r *request) (outcome, error) {
+	if r.marks {
+		if err := s.checkMarks(ctx); err != nil {
+			return outcome{}, err
+		}
+	}
 	var o outcome
 	err := s.retrier.do(ctx, func(ctx context.Context) (err error) {
 		o, err = s.attempt(ctx, r)
@@ -102,7 +114,10 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 		s.warnOfStarts(r.deltas)
 	}
 	o, sent := outcome{written: written, rewrites: resp.Header.Get(writepath.RewritesHeader) != ""}, r.counts
+	o.takesMarks = resp.Header.Get(writepath.DeltasHeader) == writepath.TakesMarks
 	switch {
+	case r.marks && !o.takesMarks && written.samples() > 0: // another node than the one that was asked
+		return o, fmt.Errorf("%w: %w", errPermanent, errMarks)
 	case resp.StatusCode == http.StatusBadRequest && (counted || s.stored): // without counts, it is no verdict on samples
 		o.refusal = statusError(resp)
 		if written.floats > sent.floats || written.histograms > sent.histograms {

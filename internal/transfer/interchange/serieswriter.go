@@ -71,7 +71,8 @@ func (w *seriesWriter) endSeries(ctx context.Context, position uint64) error {
 // flush passes the batch to the outbox, even if it only has a position.
 func (w *seriesWriter) flush(ctx context.Context) error {
 	b := w.batch
-	r := request{counts: b.counts, tenant: w.tenant, extras: b.extras, starts: b.starts, deltas: w.deltas, position: w.position, continues: w.within}
+	r := request{counts: b.counts, tenant: w.tenant, extras: b.extras, position: w.position, continues: w.within}
+	r.starts, r.marks, r.deltas = b.starts, b.marks, w.deltas || b.marks // a sealed file may lack its metadata
 	r.body, w.within = b.encode(), false
 	return w.out.post(ctx, r)
 }
