@@ -185,7 +185,7 @@ func TestCopiesCountEveryDeltaOnceWhateverItsStart(t *testing.T) {
 	}
 }
 
-func TestEqualDeltasOfTwoReplicasAreAddedOrReported(t *testing.T) {
+func TestCollidingDeltasOfTwoReplicasAreAddedOrReported(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
 	s.allowDeltas(t, "--all")
@@ -200,8 +200,12 @@ func TestEqualDeltasOfTwoReplicasAreAddedOrReported(t *testing.T) {
 	require.Regexp(t, `late_conflict +6 `, s.ctl(t, "tenants", "ledger", "source"))
 	s.awaitStatus(t, "service.instance.id", true)
 
-	s.sendOTLP(t, of("a", end+1000), of("b", end+1000))
-	require.Equal(t, []string{"map[job:shop] 30"}, s.Query(t, "source", "increase(jobs[1m])", end+1000))
+	require.Contains(t, s.sendOTLP(t, of("a", end+1000), of("b", end+1000)), "errorMessage")
+	require.Regexp(t, `late_conflict +12 `, s.ctl(t, "tenants", "ledger", "source"))
+	require.Equal(t, []string{"map[job:shop] 20"}, s.Query(t, "source", "increase(jobs[1m])", end+1000))
+
+	s.sendOTLP(t, of("a", end+2000), otlpDeltas("shop", "b", end+1000, end+2000, 5))
+	require.Equal(t, []string{"map[job:shop] 35"}, s.Query(t, "source", "increase(jobs[1m])", end+2000))
 }
 
 func TestCopiesCountTheFirstIncrementOfACounter(t *testing.T) {

@@ -130,15 +130,28 @@ func (r *Request) mergeCollidingDeltas() {
 }
 
 // addDeltas gives each point of a sum the total, so that they are copies of one sample and keep their exemplars.
+//
+// An equal point from another sender is not added: two collectors may have passed it on. It still differs in its
+// sender, so that the write path reports it as it would in another request.
 func addDeltas(points []*point) {
-	first, total := points[0], points[0].value
+	first, total := *points[0], points[0].value
 	for i, p := range points[1:] {
 		if !p.repeats(points[i]) {
 			total += p.value
 		}
 	}
+	added := first
 	for _, p := range points {
-		p.start, p.value, p.sender = first.start, total, first.sender
+		if !p.repeats(&added) {
+			added = *p
+		}
+		switch p.sender {
+		case added.sender:
+			p.sender = first.sender
+		case first.sender:
+			p.sender = added.sender
+		}
+		p.start, p.value = first.start, total
 	}
 }
 
@@ -158,7 +171,7 @@ func (r *Request) rejectNextHistograms(points []*point) {
 	}
 }
 
-// repeats reports whether a point is a copy of another of its series.
+// repeats reports whether a point equals another of its series, whoever has sent them.
 func (p *point) repeats(other *point) bool {
-	return p.start == other.start && p.time == other.time && p.value == other.value && p.sender == other.sender
+	return p.start == other.start && p.time == other.time && p.value == other.value
 }

@@ -95,8 +95,51 @@ func TestMarkedDeltasTellTheirSendersApart(t *testing.T) {
 	if deltamark.Start(a.start, a.t) != a.t-1000 || !deltamark.OfTwoSenders(a.start, b.start) || !a.equal(first(hostA+name)) {
 		t.Errorf("%v and %v", a, b)
 	}
-	if both := first(name+hostA, name+hostB, name+hostA); math.Float64frombits(both.bits) != 2 || !both.equal(first(name+hostB, name+hostA)) {
-		t.Errorf("two senders and a repetition give %v", both)
+}
+
+// deltaOf returns a ResourceMetrics of a host with deltas of the sum m that have one interval.
+func deltaOf(host string, values ...float64) string {
+	var points string
+	for _, v := range values {
+		points += numberPoint(fixed(2, testTime-1e9), double(4, v))
+	}
+	return requestOf(stringAttribute(1, serviceName, "shop")+stringAttribute(1, "host", host), metricOf("m", sum, deltaTemporality, points))
+}
+
+// markedValues returns the values of the sum m in a body, and the number of different starts that they have.
+func markedValues(t *testing.T, body string) (values []float64, starts int) {
+	t.Helper()
+	hooks, seen := allowAll(), map[int64]bool{}
+	hooks.MarksDeltas = func() bool { return true }
+	x, err := translate(NewTranslator(Settings{}, 0), body, hooks, map[wire.SeriesKey]string{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range x.samples {
+		if deltamark.IsMarked(s.start) && !strings.Contains(s.labels, "unrelated") {
+			values, seen[s.start] = append(values, math.Float64frombits(s.bits)), true
+		}
+	}
+	return values, len(seen)
+}
+
+// The write path reports samples that differ only in their start.
+func TestOnlyDeltasThatDifferAreAdded(t *testing.T) {
+	for name, tc := range map[string]struct {
+		body   string
+		total  float64
+		starts int
+	}{
+		"different":                  {deltaOf("a", 3) + deltaOf("b", 4), 7, 1},
+		"different, and one twice":   {deltaOf("a", 3) + deltaOf("b", 4) + deltaOf("b", 4), 7, 1},
+		"equal":                      {deltaOf("a", 5) + deltaOf("b", 5), 5, 2},
+		"equal, and a third":         {deltaOf("a", 5) + deltaOf("b", 5) + deltaOf("c", 1), 6, 2},
+		"equal, and another of one":  {deltaOf("a", 5) + deltaOf("b", 5) + deltaOf("a", 1), 6, 2},
+		"the same, of the other one": {deltaOf("a", 5) + deltaOf("b", 5) + deltaOf("b", 1), 6, 2},
+	} {
+		if values, starts := markedValues(t, tc.body); slices.Min(values) != tc.total || slices.Max(values) != tc.total || starts != tc.starts {
+			t.Errorf("%s: the values are %v, with %d starts; want %v with %d", name, values, starts, tc.total, tc.starts)
+		}
 	}
 }
 
