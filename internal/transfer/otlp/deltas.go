@@ -24,9 +24,10 @@ type deltas struct {
 	// mayCollide means that two of one series may end in the same millisecond: one is shorter than that, or two
 	// resources give their series the same labels.
 	mayCollide bool
-	// sender is that of the current resource, once it has a delta. senders has one for each key of a scope.
-	sender  deltamark.Sender
-	senders map[wire.SeriesKey]deltamark.Sender
+	// sender is that of the current resource, once it has a delta.
+	sender deltamark.Sender
+	// resources has the number of the first resource with deltas for each key of a scope.
+	resources map[wire.SeriesKey]int32
 }
 
 // admitDeltas asks the hook about the deltas of a valid body. If it rejects them, the body is parsed again without
@@ -45,7 +46,7 @@ func (r *Request) admitDeltas() {
 }
 
 // noteDelta completes an accepted point of the current resource, which may be the first of its metric.
-func (r *Request) noteDelta(s *scope, p *point, first bool) {
+func (r *Request) noteDelta(s *scope, m *metric, p *point, first bool) {
 	d := &r.deltas
 	if d.sender == deltamark.UnknownSender {
 		var hash uint64 // the hashes of keys would differ between nodes
@@ -54,21 +55,21 @@ func (r *Request) noteDelta(s *scope, p *point, first bool) {
 		}
 		d.sender = deltamark.SenderOf(hash)
 	}
-	p.sender = d.sender
+	p.sender, m.resource = d.sender, int32(r.resources)
 	d.mayCollide = d.mayCollide || !p.hasInterval()
 	if !first || d.mayCollide {
 		return
 	}
-	if other, known := d.senders[s.key]; known {
-		d.mayCollide = other != d.sender
+	if other, known := d.resources[s.key]; known {
+		d.mayCollide = other != m.resource
 		return
 	}
-	if d.senders == nil {
-		d.senders = make(map[wire.SeriesKey]deltamark.Sender)
+	if d.resources == nil {
+		d.resources = make(map[wire.SeriesKey]int32)
 	}
 	const entryBytes = 64
 	r.charge(entryBytes)
-	d.senders[s.key] = d.sender
+	d.resources[s.key] = m.resource
 }
 
 // hasInterval reports whether a point has a start in an earlier millisecond than its time. The JavaScript SDK takes the
@@ -116,9 +117,11 @@ func (r *Request) mergeCollidingDeltas() {
 		for n < len(all) && bySample(all[0], all[n]) == 0 {
 			n++
 		}
-		if kind(all[0]) == sum {
+		switch {
+		case !r.mayMerge(all[:n]):
+		case kind(all[0]) == sum:
 			addDeltas(all[:n])
-		} else {
+		default:
 			r.rejectNextHistograms(all[:n])
 		}
 		if p := all[0]; millis(p.start) == millis(p.time) && r.outcome.Warning == "" {
@@ -127,6 +130,13 @@ func (r *Request) mergeCollidingDeltas() {
 		all = all[n:]
 	}
 	r.points = slices.DeleteFunc(r.points, func(p point) bool { return p.message == span{} })
+}
+
+// mayMerge reports whether the points of one sample would set mayCollide by themselves, so that their fate does not
+// depend on the rest of the request. Otherwise one resource has overlapping intervals, and the write path reports that.
+func (r *Request) mayMerge(points []*point) bool {
+	resource := r.metrics[points[0].metric].resource
+	return slices.ContainsFunc(points, func(p *point) bool { return !p.hasInterval() || r.metrics[p.metric].resource != resource })
 }
 
 // addDeltas gives each point of a sum the total, so that they are copies of one sample and keep their exemplars.

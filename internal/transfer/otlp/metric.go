@@ -38,6 +38,7 @@ type metric struct {
 	family     *family
 	scope      int32 // in Request.scopes
 	infoPoint  int32 // in Request.points; only for targetInfo
+	resource   int32 // the number of its ResourceMetrics; only for deltas
 
 	kind             metricKind
 	monotonic, delta bool
@@ -144,7 +145,7 @@ func (r *Request) parsePoints(s *scope, m *metric, data []byte, metricRule strin
 			metric: int32(len(r.metrics)), size: int32(size), stale: d.stale, hasExemplars: len(d.exemplars) > 0,
 		})
 		if m.delta {
-			r.noteDelta(s, &r.points[len(r.points)-1], len(r.points) == first+1)
+			r.noteDelta(s, m, &r.points[len(r.points)-1], len(r.points) == first+1)
 		}
 	}
 	if len(r.points) > first {

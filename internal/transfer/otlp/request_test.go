@@ -143,6 +143,23 @@ func TestOnlyDeltasThatDifferAreAdded(t *testing.T) {
 	}
 }
 
+func TestOtherDeltasOfARequestDoNotDecideWhatIsAdded(t *testing.T) {
+	withoutStart := requestOf("", metricOf("unrelated", sum, deltaTemporality, numberPoint()))
+	for name, tc := range map[string]struct {
+		body string
+		want []float64
+	}{
+		"two equal resources": {deltaOf("a", 3) + deltaOf("a", 4), []float64{7, 7}},
+		"one resource":        {deltaOf("a", 3, 4), []float64{3, 4}},
+	} {
+		for _, body := range []string{tc.body, tc.body + withoutStart, withoutStart + tc.body} {
+			if values, _ := markedValues(t, body); !slices.Equal(values, tc.want) {
+				t.Errorf("%s: the values are %v, want %v", name, values, tc.want)
+			}
+		}
+	}
+}
+
 // The hook marks a tenant for good.
 func TestOnlyDeltasThatCanBeStoredAreAdmitted(t *testing.T) {
 	valid := requestOf("", metricOf("m", sum, deltaTemporality, numberPoint(fixed(2, testTime-1e9))))
