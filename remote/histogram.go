@@ -28,7 +28,7 @@ func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	}
 	row := wire.RequestHistogram{Timestamp: p.Timestamp}
 	if q.version == version2 {
-		row.StartTimestamp = p.StartTimestamp
+		row.StartTimestamp = q.storedStart(p.StartTimestamp, p.Timestamp)
 	}
 	if p.ResetHint < writev2.Histogram_RESET_HINT_UNSPECIFIED || p.ResetHint > writev2.Histogram_RESET_HINT_GAUGE {
 		p.ResetHint = writev2.Histogram_RESET_HINT_UNSPECIFIED

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -79,6 +80,8 @@ type request struct {
 	ofServer bool
 	// starts is writepath.Message.Starts.
 	starts bool
+	// marks means that marked start timestamps are kept; see writepath.WithMarks.
+	marks bool
 	// overRate means that the tenant's rates refused the request.
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
@@ -182,7 +185,7 @@ func (q *request) release() {
 	clear(q.symbols)
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
-	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts = 0, 0, false, false, false
+	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts, q.marks = 0, 0, false, false, false, false
 	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
 	q.claims.reset()
 	q.confinement, q.paidBatchRows = nil, 0
@@ -330,11 +333,19 @@ func (q *request) addSample(b []byte) error {
 		return err
 	}
 	if s.start != 0 && (q.version == version2 || q.starts) || len(q.StartTimestamps) > 0 {
-		q.addStart(s.start)
+		q.addStart(q.storedStart(s.start, s.timestamp))
 	}
 	q.Timestamps = append(q.Timestamps, s.timestamp)
 	q.Values = append(q.Values, s.value)
 	return nil
+}
+
+// storedStart returns the start timestamp with which a sample of the body is stored.
+func (q *request) storedStart(start, time int64) int64 {
+	if deltamark.IsMarked(start) && !q.marks {
+		return deltamark.Start(start, time)
+	}
+	return start
 }
 
 // addStart adds a start timestamp for the next sample. The column stays empty, which

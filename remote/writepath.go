@@ -104,7 +104,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	}
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
-	q.version, q.held, q.size, q.Backfill, q.starts = v, &held, -1, s.from.Backfill, m.Starts
+	q.version, q.held, q.size, q.Backfill, q.starts, q.marks = v, &held, -1, s.from.Backfill, m.Starts, m.Starts
 	q.admitted, q.imported, q.ofServer = s.account, s.from.Import, s.from.Address == ""
 	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
 	q.confinement = seriesfilter.ConfinementOf(ctx)

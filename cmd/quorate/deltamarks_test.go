@@ -2,8 +2,13 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/prometheus/model/histogram"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/deltamark"
@@ -36,4 +41,33 @@ func TestAnImportSendsNoMarksToAServerThatDoesNotKnowThem(t *testing.T) {
 	_, err = to.take(t, from.settings.DataDir, "--source-tenant=source", "--tenant=salvaged", "--continue-on-error")
 	require.ErrorContains(t, err, "need a Quorate with format 17")
 	require.NotContains(t, fmt.Sprint(to.exported(t, "salvaged")), "jobs")
+}
+
+func TestOnlyCopiesOfDeltasKeepTheirMarks(t *testing.T) {
+	t.Parallel()
+	for s, knowsMarks := range map[*site]bool{newSite(t, true): true, newSiteBeforeMarks(t): false} {
+		s.allowDeltas(t, "--all")
+		end := s.clock.Now().UnixMilli()
+		start := deltamark.Mark(end-1000, deltamark.UnknownSender)
+		body, err := (&writev2.Request{Symbols: []string{"", "__name__", "jobs", "sizes"}, Timeseries: []writev2.TimeSeries{
+			{LabelsRefs: []uint32{1, 2}, Samples: []writev2.Sample{{StartTimestamp: start, Timestamp: end, Value: 1}}},
+			{LabelsRefs: []uint32{1, 3}, Histograms: []writev2.Histogram{writev2.FromIntHistogram(start, end, &histogram.Histogram{})}},
+		}}).Marshal()
+		require.NoError(t, err)
+		for tenant, header := range map[string]string{"copy": "X-Quorate-Deltas", "starts": "X-Quorate-Start-Timestamps", "plain": "X-Other"} {
+			require.Equal(t, http.StatusNoContent, s.ask(t, tenant, http.MethodPost, "/api/v1/write", string(s2.EncodeSnappy(nil, body)),
+				"Content-Type", "application/x-protobuf;proto=io.prometheus.write.v2.Request", "Content-Encoding", "snappy", header, "1").StatusCode)
+		}
+		line := fmt.Sprintf(`{"metric":{"__name__":"jobs"},"values":[1],"timestamps":[%d],"start_timestamps":[%d]}`, end, start)
+		require.Equal(t, http.StatusNoContent, s.ask(t, "lines", http.MethodPost, "/api/v1/import", line).StatusCode)
+
+		for _, tenant := range []string{"copy", "starts", "plain", "lines"} {
+			lines := s.exported(t, tenant)
+			require.NotEmpty(t, lines)
+			for _, line := range lines {
+				require.Contains(t, line, fmt.Sprintf(`"start_timestamps":[%d]`, end-1000), tenant)
+				require.Equal(t, knowsMarks && tenant == "copy", strings.Contains(line, "temporality"), "%s: %s", tenant, line)
+			}
+		}
+	}
 }

@@ -11,6 +11,6 @@
 // Invariants:
 //
 //   - A mark depends only on its data point, so a repeated request gives the same samples.
-//   - Marks are written from Format on.
+//   - Marks are written from Format on, and only for a tenant that is recorded as having deltas. Other writes lose them.
 //   - Programs that do not know marks get real times: those of Start, or better those of Resolve.
 package deltamark

@@ -26,6 +26,9 @@ func (g deltaGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			refuseWrite(w, r, err)
 			return
 		}
+		if w.Header().Get(writepath.DeltasHeader) == writepath.TakesMarks { // so that the answer tells what was stored
+			r = r.WithContext(writepath.WithMarks(r.Context()))
+		}
 	}
 	g.writes.ServeHTTP(w, r)
 }

@@ -93,22 +93,23 @@ func (t *jsonLines) addLine() {
 		}
 	}
 	for i := 0; i < t.values && t.failure == nil; i += blockSamples {
+		samples := t.blocks[i/blockSamples][:min(blockSamples, t.values-i)]
 		var starts []int64
 		if t.starts > 0 {
 			starts = t.startBlocks[i/blockSamples]
-			t.mark(starts[:min(blockSamples, t.starts-i)])
+			t.mark(starts, samples)
 		}
-		t.addWithStarts(t.name, t.blocks[i/blockSamples][:min(blockSamples, t.values-i)], starts)
+		t.addWithStarts(t.name, samples, starts)
 	}
 }
 
-// mark marks the starts of a line of deltas.
-func (t *jsonLines) mark(starts []int64) {
-	if !t.deltas || !t.allDeltas || t.config.MarksDeltas == nil || !t.config.MarksDeltas() {
-		return
-	}
-	for i, start := range starts {
-		starts[i] = deltamark.Mark(start, deltamark.UnknownSender)
+// mark marks the starts of a line of deltas. Only its fields make it one, so numbers that are marked already lose that.
+func (t *jsonLines) mark(starts []int64, samples []sample) {
+	marks := t.deltas && t.allDeltas && t.config.MarksDeltas != nil && t.config.MarksDeltas()
+	for i, s := range samples {
+		if starts[i] = deltamark.Start(starts[i], s.at); marks {
+			starts[i] = deltamark.Mark(starts[i], deltamark.UnknownSender)
+		}
 	}
 }
 
