@@ -54,7 +54,7 @@ func (r reading) chunkQuerier(ctx context.Context, mint, maxt int64) (storage.Ch
 		if _, l := limitsOf(ctx); l.StartTimestamps {
 			return r.resolvedChunks(ctx, mint, maxt, l.HasDeltas)
 		}
-		return r.storedChunks(ctx, mint, maxt)
+		return r.unmarkedChunks(ctx, mint, maxt)
 	}
 	q, err := r.querier(ctx, mint, maxt)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/testing/suitestore"
 )
 
@@ -112,5 +113,29 @@ func TestStreamedReadsGiveTheChunksThatAreAskedFor(t *testing.T) {
 	request := string(snappy.Encode(nil, marshal(t, &prompb.ReadRequest{})))
 	if r := s.do(t, http.MethodPost, "/api/v1/read?chunks=xor", request); r.code != http.StatusBadRequest || !strings.Contains(r.body, `"xor": want plain, any or none`) {
 		t.Errorf("a form that there is not: %d %s", r.code, r.body)
+	}
+}
+
+func TestStreamedReadsGiveNoMarksOfATenantWithoutTheLimit(t *testing.T) {
+	for name, h := range map[string]*histogram.Histogram{"floats": nil, "histograms": {CounterResetHint: histogram.GaugeType}} {
+		s := serve(t)
+		app := suitestore.Opener(suitestore.Config{
+			Append: s.store.Model.Append, Queryable: s.store.Model, FreshTenant: func() quorate.TenantID { return anonymous },
+		})(t).AppenderV2(t.Context())
+		at := int64(now-60) * 1000
+		if _, err := app.Append(0, labels.FromStrings(labels.MetricName, name), deltamark.Mark(at-1000, 1), at, 1, h, nil, storage.AppendV2Options{}); err != nil {
+			t.Fatal(err)
+		}
+		if err := app.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		request := &prompb.ReadRequest{
+			Queries:               []*prompb.Query{readQuery(t, labels.MustNewMatcher(labels.MatchEqual, labels.MetricName, name))},
+			AcceptedResponseTypes: []prompb.ReadRequest_ResponseType{prompb.ReadRequest_STREAMED_XOR_CHUNKS},
+		}
+		answer := s.do(t, http.MethodPost, "/api/v1/read?chunks=any", string(snappy.Encode(nil, marshal(t, request))))
+		if answer.code != http.StatusServiceUnavailable || !strings.Contains(answer.body, "use_start_timestamps") {
+			t.Errorf("%s: the answer is %d %q", name, answer.code, answer.body)
+		}
 	}
 }
