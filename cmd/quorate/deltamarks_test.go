@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/histogram"
@@ -68,6 +69,29 @@ func TestOnlyCopiesOfDeltasKeepTheirMarks(t *testing.T) {
 				require.Contains(t, line, fmt.Sprintf(`"start_timestamps":[%d]`, end-1000), tenant)
 				require.Equal(t, knowsMarks && tenant == "copy", strings.Contains(line, "temporality"), "%s: %s", tenant, line)
 			}
+		}
+	}
+}
+
+func TestAnExportKeepsTheStartsOfLongDeltas(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, true)
+	s.allowDeltas(t, "--all")
+	const hour = 3600_000
+	began := s.clock.Now().Truncate(24 * time.Hour).Add(-28*time.Hour + 10*time.Minute).UnixMilli()
+	for end := began + hour; end <= began+8*hour; end += hour {
+		s.sendOTLP(t, otlpDeltas("usual", "a", end-hour, end, 60), otlpDeltas("kept", "a", began, end, 60))
+	}
+	dir := t.TempDir()
+	_, err := tool(t, "export", "--url="+s.HTTP, "--tenant=source", fmt.Sprint("--from=", began/1000), fmt.Sprint("--to=", (began+9*hour)/1000), "--output="+dir)
+	require.NoError(t, err)
+	_, err = s.take(t, dir, "--tenant=blocks")
+	require.NoError(t, err)
+	for end := began + 2*hour; end <= began+8*hour; end += hour {
+		for _, query := range []string{"increase(jobs[100m])", "histogram_count(increase(weights[100m]))"} {
+			want := s.Query(t, "source", query, end)
+			require.Len(t, want, 2)
+			require.Equal(t, want, s.Query(t, "blocks", query, end), query)
 		}
 	}
 }

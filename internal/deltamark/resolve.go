@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
@@ -29,11 +30,18 @@ func Resolved(set storage.SeriesSet) storage.SeriesSet {
 }
 
 // ResolvedPart is Resolved for a part of a copy, which will follow another part. The set has the samples from the time
-// read on, and those before the time shown only serve as predecessors. Since a sample may lie just before the set, no
-// delta starts earlier than that.
-func ResolvedPart(set storage.SeriesSet, read, shown int64) storage.SeriesSet {
-	return seriesSet{set, options{resolves: true, read: read, shown: shown}}
+// read on, and those before the time shown only serve as predecessors. If a series begins with a shown delta that
+// starts before the set, earlier is asked for its predecessor.
+func ResolvedPart(set storage.SeriesSet, read, shown int64, earlier Earlier) storage.SeriesSet {
+	return seriesSet{set, options{resolves: true, read: read, shown: shown, earlier: earlier}}
 }
+
+// Earlier returns the samples of a series in a closed range of times, or nil if it has none.
+type Earlier func(series labels.Labels, mint, maxt int64) (chunkenc.Iterator, error)
+
+// maxLookback is how far before a set ResolvedPart looks for a predecessor, in ms: enough for a delta each month. A sample
+// may lie just before that, so no delta starts earlier.
+const maxLookback = 32 * 24 * 3600 * 1000
 
 // Unmarked returns series whose starts are those of Start. It is for readers of single samples.
 func Unmarked(set storage.SeriesSet) storage.SeriesSet {
@@ -43,6 +51,7 @@ func Unmarked(set storage.SeriesSet) storage.SeriesSet {
 type options struct {
 	resolves    bool
 	read, shown int64 // see ResolvedPart
+	earlier     Earlier
 }
 
 type seriesSet struct {
@@ -64,7 +73,7 @@ func (s series) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
 	if !ok {
 		own = &iterator{Iterator: it}
 	}
-	*own = iterator{Iterator: s.Series.Iterator(own.Iterator), options: s.options, scratch: own.scratch}
+	*own = iterator{Iterator: s.Series.Iterator(own.Iterator), options: s.options, series: s.Series, scratch: own.scratch}
 	own.forget()
 	return own
 }
@@ -72,8 +81,10 @@ func (s series) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
 type iterator struct {
 	chunkenc.Iterator
 	options
-	kind  chunkenc.ValueType
-	start int64 // of the current sample
+	series storage.Series
+	err    error // of earlier
+	kind   chunkenc.ValueType
+	start  int64 // of the current sample
 	// lastStart and lastTime are those of the last sample that was no stale marker.
 	lastStart, lastTime int64
 	scratch             *histogram.FloatHistogram
@@ -114,10 +125,48 @@ func (it *iterator) moved(to chunkenc.ValueType) {
 		it.start = Start(stored, time)
 		return
 	}
+	if it.lastTime < it.read && time >= it.shown && IsMarked(stored) {
+		if it.err = it.lookBack(Start(stored, time)); it.err != nil {
+			it.kind = chunkenc.ValNone
+			return
+		}
+	}
 	it.start = Resolve(it.lastStart, it.lastTime, stored, time)
 	if !it.isStale(stored) {
 		it.lastStart, it.lastTime = it.start, time
 	}
+}
+
+// lookBack replaces the assumption of forget by the last sample between a start and the set. It reads ever longer spans,
+// since a sender that keeps its start may have many samples there.
+func (it *iterator) lookBack(start int64) error {
+	const firstSpan, growth = 3600 * 1000, 6
+	for span := int64(firstSpan); start <= it.lastTime && it.read-it.lastTime <= maxLookback; span *= growth {
+		from := max(start, it.read-min(span, maxLookback))
+		samples, err := it.earlier(it.series.Labels(), from, it.lastTime)
+		if err != nil {
+			return err
+		}
+		if it.lastTime = from - 1; samples == nil {
+			continue
+		}
+		before := iterator{Iterator: samples, options: options{resolves: true, read: math.MinInt64}, lastStart: it.lastStart, lastTime: it.lastTime}
+		for before.moved(samples.Next()); before.kind != chunkenc.ValNone; {
+			before.moved(samples.Next())
+		}
+		if it.lastStart, it.lastTime = before.lastStart, before.lastTime; it.lastTime >= from || samples.Err() != nil {
+			return samples.Err()
+		}
+	}
+	return nil
+}
+
+// Err returns the error that has ended the samples.
+func (it *iterator) Err() error {
+	if it.err != nil {
+		return it.err
+	}
+	return it.Iterator.Err()
 }
 
 func (it *iterator) isStale(stored int64) bool {

@@ -1,7 +1,9 @@
 package deltamark
 
 import (
+	"io"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -86,7 +88,37 @@ func TestAStaleHistogramIsNoPredecessor(t *testing.T) {
 func TestThePartsOfACopyDoNotOverlap(t *testing.T) {
 	rows := []row{{start: Mark(5, 1), time: 100}, {start: Mark(5, 1), time: 110}, {start: Mark(5, 1), time: 120}}
 	set := setOf(t, chunkenc.ValFloat, rows)
-	require.Equal(t, []int64{100, 110}, startsOf(ResolvedPart(set, 90, 105)))
-	require.Equal(t, []int64{89, 100, 110}, startsOf(ResolvedPart(set, 90, 95)))
+	require.Equal(t, []int64{100, 110}, startsOf(ResolvedPart(set, 90, 105, nil)))
 	require.Equal(t, []int64{5, 5, 5}, startsOf(Unmarked(set)))
+}
+
+func TestTheFirstDeltaOfAPartIsResolvedByItsTruePredecessor(t *testing.T) {
+	const hour, read = 3600 * 1000, someTime
+	for name, c := range map[string]struct {
+		before      []row
+		start, want int64
+	}{
+		"within the set":         {nil, read, read},
+		"the first of all":       {nil, read - 50*hour, read - 50*hour},
+		"in a row":               {[]row{{start: 1, time: read - hour}}, read - hour, read - hour},
+		"after a pause":          {[]row{{start: 1, time: read - 9*hour}}, read - 8*hour, read - 8*hour},
+		"a kept start":           {[]row{{start: Mark(5, 1), time: read - 90*hour}, {start: Mark(5, 1), time: read - 80*hour}}, 5, read - 80*hour},
+		"after a stale marker":   {[]row{{start: 1, time: read - 9*hour}, {time: read - 1, stale: true}}, 5, read - 9*hour},
+		"after an unknown start": {[]row{{time: read - hour}}, read - hour, read - hour + 1},
+		"beyond the lookback":    {nil, 5, read - maxLookback - 1},
+	} {
+		earlier := func(_ labels.Labels, mint, maxt int64) (chunkenc.Iterator, error) {
+			rows := slices.DeleteFunc(slices.Clone(c.before), func(r row) bool { return r.time < mint || r.time > maxt })
+			return setOf(t, chunkenc.ValFloat, rows).At().Iterator(nil), nil
+		}
+		set := setOf(t, chunkenc.ValFloat, []row{{start: Mark(c.start, 1), time: read + 100}})
+		require.Equal(t, []int64{c.want}, startsOf(ResolvedPart(set, read, read+50, earlier)), name)
+	}
+}
+
+func TestAFailedLookBackEndsTheSamples(t *testing.T) {
+	earlier := func(labels.Labels, int64, int64) (chunkenc.Iterator, error) { return nil, io.ErrUnexpectedEOF }
+	it := ResolvedPart(setOf(t, chunkenc.ValFloat, []row{{start: Mark(5, 1), time: 100}}), 90, 95, earlier).At().Iterator(nil)
+	require.Equal(t, chunkenc.ValNone, it.Next())
+	require.ErrorIs(t, it.Err(), io.ErrUnexpectedEOF)
 }
