@@ -186,6 +186,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if err != nil {
 		return outcome{version: v, err: cmp.Or(unsupported, err)}
 	}
+	if r.Header.Get(quorate.ImportHeader) != "" {
+		w.Header().Set(writepath.TenantHeader, name)
+	}
 	ctx := r.Context()
 	unread := func(samples int, err error) outcome {
 		h.bookUnread(ctx, name, samples, err)

@@ -24,7 +24,9 @@ quorate serve --restore.from=file:///mnt/archive --restore.point=42-5f1c09a2 --r
 
 quorate import /var/lib/prometheus --add-label=cluster=eu
 quorate import http://127.0.0.1:9090 --match='{job="node"}' --from=2026-12-01 --to=2026-12-21
-quorate import thanos-blocks --replica-label=replica --tenant=acme --token-file=write.token
+quorate import bucket.yml --replica-label=replica --tenant=acme --token-file=write.token
+quorate import bucket.yml --tenant-label=tenant_id --scratch-dir=/mnt/scratch --dry-run
+quorate import bucket.yml --downsampled --counters='{__name__=~"node_vmstat_.*"}' --gauges=pg_locks_count
 quorate import /var/lib/prometheus --url=https://quorate.example.com:9240 --ca-file=ca.pem --cert-file=me.pem --key-file=me.key
 quorate import corrected-blocks --replace --admin-url=http://127.0.0.1:9242
 quorate import s3://metrics/quorate --options-file=s3.yml --before=2026-12-21T08:00:00Z

@@ -26,7 +26,10 @@ func (c *importCommand) showPlan(progress, result io.Writer, plan *interchange.B
 	for _, s := range plan.Sources {
 		describeSource(&text, s, c.DryRun)
 	}
-	describeLeftOut(&text, plan.Plan, c.DryRun)
+	describeLeftOut(&text, plan.Plan)
+	if len(plan.Parts) == 0 {
+		text.WriteString("note: no block is selected, so nothing is imported of them; check --from, --to and --match\n")
+	}
 	if name := likelyReplicaLabel(plan.Sources); name != "" {
 		fmt.Fprintf(&text, "note: blocks differ in the label %[1]s, so each replica gets series of its own; --replica-label=%[1]s joins them\n", name)
 	}
@@ -83,8 +86,8 @@ func describeSource(text *strings.Builder, s *blockmerge.Source, allHoles bool) 
 	}
 }
 
-// describeLeftOut names the blocks whose samples may be lost or that are damaged, and with all also the harmless ones.
-func describeLeftOut(text *strings.Builder, plan *blockmerge.Plan, all bool) {
+// describeLeftOut names the blocks whose samples may be lost or that are damaged, and counts the others.
+func describeLeftOut(text *strings.Builder, plan *blockmerge.Plan) {
 	harmless := 0
 	for _, l := range plan.LeftOut {
 		switch {
@@ -92,14 +95,12 @@ func describeLeftOut(text *strings.Builder, plan *blockmerge.Plan, all bool) {
 			fmt.Fprintf(text, "missing: %s\n", l)
 		case l.IsDamaged():
 			fmt.Fprintf(text, "not needed: %s\n", l)
-		case all:
-			fmt.Fprintf(text, "not needed: %s\n", l.Name)
 		default:
 			harmless++
 		}
 	}
 	if harmless > 0 {
-		fmt.Fprintf(text, "not needed: %s, since other blocks have all their selected samples\n", counttext.Of(harmless, "block", "blocks"))
+		fmt.Fprintf(text, "not needed: %s that others replace, or that have no selected samples\n", counttext.Of(harmless, "block", "blocks"))
 	}
 	describeUnselected(text, plan)
 }

@@ -61,6 +61,9 @@ func (c *importCommand) importFrom(ctx context.Context, cfg interchange.ImportCo
 		return interchange.Import(ctx, cfg)
 	}
 	folder, err := archive.Find(ctx, c.Paths[0], c.open)
+	if quorate.KindOf(err) == quorate.NotFound {
+		return report, fmt.Errorf("%w; for the bucket of a Thanos, Cortex or Mimir, give its bucket.yml instead of a URL", err)
+	}
 	if err != nil {
 		return report, err
 	}

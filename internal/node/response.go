@@ -105,3 +105,15 @@ func (t *routeTable) signed(next http.Handler) http.Handler {
 		next.ServeHTTP(w, r)
 	})
 }
+
+// signedForImports is signed for the requests of an import, whose state file holds for only one cluster.
+func (t *routeTable) signedForImports(next http.Handler) http.Handler {
+	signed := t.signed(next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(quorate.ImportHeader) != "" {
+			signed.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}

@@ -82,7 +82,7 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	routes = append(routes, t.consoleRoutes()...)
 	// A browser lets every page send a request without a content type, and writes may
 	// have none.
-	write := httpserver.SameOrigin(t.timed(t.handlers.Load().gated, t.vitals.Write))
+	write := httpserver.SameOrigin(t.timed(t.signedForImports(t.handlers.Load().gated), t.vitals.Write))
 	paths := []string{
 		"/api/prom/push", // as Cortex has it
 		// promtool adds the path to the URL for remote write, for which its help asks.

@@ -136,9 +136,9 @@ func TestEachTenantOfABucketGoesToItsOwnName(t *testing.T) {
 		run := func(from, to string, hasTenants bool) (tenants []string, _ error) {
 			r := &receiver{answer: func(_ int, req *http.Request, w http.ResponseWriter) bool {
 				names := req.Header.Values("X-Scope-OrgID")
-				if len(names) == 1 {
+				if len(names) == 1 && req.ContentLength > 10 { // not the one that asks for the destination
 					tenants = append(tenants, names[0])
-				} else if hasTenants {
+				} else if len(names) > 1 && hasTenants {
 					http.Error(w, "two headers", http.StatusBadRequest)
 				}
 				return len(names) != 1

@@ -164,7 +164,7 @@ func hint(err error) string {
 		if status.knowsDeltas { // the credentials have passed
 			return ""
 		}
-		return " (give the token for --url by --token-file, other credentials as http://USER:PASSWORD@HOST:PORT, and the tenant by --tenant=NAME)"
+		return " (give the token for --url by --token-file, other credentials as http://USER:PASSWORD@HOST:PORT, and the tenant by --tenant=NAME, in the header that --tenant-header names)"
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		return " (check that the URL is the server's base URL, without /api/v1/...)"
 	case http.StatusRequestEntityTooLarge:

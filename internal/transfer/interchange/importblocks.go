@@ -57,6 +57,10 @@ func (i *importer) addBlocks(ctx context.Context, dirs []string) (err error) {
 	if cfg.Stored.TenantName != "" && cfg.Blocks.TenantLabel == "" && slices.ContainsFunc(blocks, isOfReceive) {
 		return fmt.Errorf("--source-tenant would select nothing: these blocks name their tenants in a label, so add --tenant-label=%s", ReceiveTenantLabel)
 	}
+	hasLabel := func(b *tsdbblock.Block) bool { return b.Labels()[cfg.Blocks.TenantLabel] != "" }
+	if cfg.Blocks.TenantLabel != "" && !slices.ContainsFunc(blocks, hasLabel) {
+		return fmt.Errorf("--tenant-label=%s: no block has this external label; --dry-run without the flag shows theirs", cfg.Blocks.TenantLabel)
+	}
 	plan, err := blockmerge.NewPlan(ctx, blocks, options)
 	if err != nil {
 		return err
@@ -154,10 +158,10 @@ func (b *blockImport) announce(parts []*part) error {
 	missed := b.incomplete()
 	switch {
 	case len(b.plan.Sources)+b.plan.Unselected == 0:
-		return errors.Join(errors.New("no block can be imported"), missed)
+		return errors.Join(errors.New("no block can be imported: all are incomplete, downsampled, damaged or marked for deletion"), missed)
 	case missed == nil:
 	case b.cfg.DryRun:
-		b.cfg.Logger.Warn("the import will be incomplete, and end with the exit code 1", "err", missed)
+		b.cfg.Logger.Warn("the import will fail with the exit code 1, because of the missing blocks in the plan")
 	case !b.cfg.ContinueOnError && slices.ContainsFunc(b.plan.Missed(), blockmerge.LeftOut.IsDamaged):
 		return fmt.Errorf("nothing was sent, since blocks are damaged; --continue-on-error imports the others: %w", missed)
 	}
@@ -179,7 +183,7 @@ func (b *blockImport) start(ctx context.Context, to *sender) error {
 			return err
 		}
 		if !apart {
-			return fmt.Errorf("the server ignores the tenant's header, so it would mix the tenants %q: set multi_tenancy.enabled there, or choose one with --source-tenant", tenants)
+			return fmt.Errorf("the server ignores the tenant's header, so it would mix the tenants %q: set multi_tenancy.enabled there, and --tenant-header to its multi_tenancy.header", tenants)
 		}
 	}
 	return b.scratch.start(ctx)

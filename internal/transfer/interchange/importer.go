@@ -48,6 +48,7 @@ type importer struct {
 	state     *importState
 	record    *importRecord
 	builder   *labels.Builder
+	sender    *sender
 	out       *outbox
 	report    ImportReport
 	seen      distinct // series already sent
@@ -60,7 +61,7 @@ func (i *importer) run(ctx context.Context) (err error) {
 	if err := i.findParts(ctx); err != nil {
 		return err
 	}
-	if err := i.resume(); err != nil {
+	if err := i.resume(ctx); err != nil {
 		return err
 	}
 	if err := i.blocks.announce(i.parts); err != nil || i.cfg.DryRun {
@@ -140,7 +141,7 @@ func (i *importer) addParts(parts []*part) {
 }
 
 // resume reads from the state file what earlier runs have done.
-func (i *importer) resume() (err error) {
+func (i *importer) resume(ctx context.Context) (err error) {
 	i.state = &importState{Version: importStateVersion}
 	if i.cfg.StateFile != "" {
 		if i.state, err = readImportState(i.cfg.StateFile); err != nil {
@@ -148,6 +149,12 @@ func (i *importer) resume() (err error) {
 		}
 	}
 	i.record = i.state.record(&i.cfg.Endpoint, &i.cfg.Selection, i.cfg.Replace)
+	i.sender = newSender(&i.cfg, i.stored != nil)
+	if !i.cfg.DryRun && i.stored == nil {
+		if err := i.checkDestination(ctx); err != nil {
+			return err
+		}
+	}
 	for _, p := range i.parts {
 		if i.record.Parts[p.id].Labels != externalText(p.added) { // it was started with other labels
 			delete(i.record.Parts, p.id)
@@ -188,14 +195,6 @@ func (i *importer) transfer(ctx context.Context) error {
 		return err
 	}
 	return i.out.close(i.sendAll(ctx, d))
-}
-
-// anyTenant returns a tenant that the import writes to, or nothing for that of the endpoint.
-func (i *importer) anyTenant() string {
-	if len(i.parts) == 0 {
-		return ""
-	}
-	return i.parts[0].tenant
 }
 
 func (i *importer) sendAll(ctx context.Context, d *deleter) error {

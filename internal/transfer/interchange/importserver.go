@@ -55,7 +55,7 @@ func (i *importer) serverParts(ctx context.Context, from *Endpoint) ([]*part, er
 	if i.cfg.Selection.From == 0 {
 		var err error
 		if start, err = s.oldest(ctx, selectors, end); err != nil {
-			return nil, fmt.Errorf("look for the oldest sample of %s, since --from does not say where to begin: %w%s", from.name(), err, hint(err))
+			return nil, fmt.Errorf("look for the oldest sample of %s (give --from to begin without this search, as Cortex needs): %w%s", from.name(), err, hint(err))
 		}
 	}
 	content := from.name()

@@ -34,6 +34,8 @@ type importRecord struct {
 	// Replace reports that the series of the blocks are deleted before they are
 	// written.
 	Replace bool `json:"replace,omitempty"`
+	// Destination is what the server has said of itself.
+	Destination destination `json:"destination,omitzero"`
 	// Parts are the started parts by ID.
 	Parts map[string]partState `json:"blocks"`
 }

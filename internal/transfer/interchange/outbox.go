@@ -1,12 +1,12 @@
 package interchange
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -68,11 +68,7 @@ type outbox struct {
 func newOutbox(cancel context.CancelFunc, i *importer) *outbox {
 	o := &outbox{
 		importer: i, cancel: cancel, slots: make(chan struct{}, i.cfg.Concurrency), nextSave: time.Now().Add(saveEvery),
-		sender: &sender{
-			endpoint: &i.cfg.Endpoint, client: i.cfg.Endpoint.client(i.cfg.Concurrency),
-			retrier: &retrier{patience: i.cfg.Patience, logger: i.cfg.Logger}, stored: i.stored != nil, warned: new(sync.Once),
-			takesMarks: new(atomic.Bool),
-		},
+		sender: i.sender,
 	}
 	o.idle = sync.NewCond(&o.mu)
 	o.before.InBlocks = len(i.cfg.Servers) > 0 || !slices.ContainsFunc(i.parts, func(p *part) bool { return p.samples > 0 })
@@ -203,6 +199,7 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 		return
 	}
 	o.countLocked(r, out.written)
+	o.importer.record.Destination = cmp.Or(o.importer.record.Destination, out.destination)
 	o.part.rewritten = o.part.rewritten || out.rewrites
 	r.settled, r.body = true, nil
 	for len(o.queue) > 0 && o.queue[0].settled {
@@ -230,7 +227,7 @@ func (o *outbox) refusedLocked(r *request, out outcome) error {
 	if !o.importer.cfg.ContinueOnError {
 		o.countLocked(r, out.written)
 		report.Refused += uint64(refused)
-		return fmt.Errorf("%s (the others of this request are stored; use --continue-on-error to skip rejected samples%s): %w", block, replace, out.refusal)
+		return fmt.Errorf("%s (the others of this request are stored; if they are too old, raise buckets.retention or give --from; otherwise use --continue-on-error to skip rejected samples%s): %w", block, replace, out.refusal)
 	}
 	report.Refused += uint64(refused)
 	if len(report.Refusals) < refusalsListed {

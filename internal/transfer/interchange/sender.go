@@ -39,6 +39,13 @@ type sender struct {
 	takesMarks *atomic.Bool
 }
 
+func newSender(cfg *ImportConfig, stored bool) *sender {
+	return &sender{
+		endpoint: &cfg.Endpoint, client: cfg.Endpoint.client(cfg.Concurrency), retrier: &retrier{patience: cfg.Patience, logger: cfg.Logger},
+		stored: stored, warned: new(sync.Once), takesMarks: new(atomic.Bool),
+	}
+}
+
 // to returns a sender for another tenant, or s if the name is empty.
 func (s *sender) to(tenant string) *sender {
 	if tenant == "" {
@@ -69,7 +76,8 @@ type outcome struct {
 	// rewrites means that the tenant's settings change or drop series.
 	rewrites bool
 	// takesMarks means that the answer has writepath.TakesMarks.
-	takesMarks bool
+	takesMarks  bool
+	destination destination
 }
 
 // send sends one request. A 400 is not an error but an
@@ -114,6 +122,10 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 		s.warnOfStarts(r.deltas)
 	}
 	o, sent := outcome{written: written, rewrites: resp.Header.Get(writepath.RewritesHeader) != ""}, r.counts
+	o.destination.Cluster = resp.Header.Get(quorate.ClusterHeader)
+	if tenant := resp.Header.Get(writepath.TenantHeader); tenant != s.endpoint.Tenant {
+		o.destination.Tenant = tenant
+	}
 	o.takesMarks = resp.Header.Get(writepath.DeltasHeader) == writepath.TakesMarks
 	switch {
 	case r.marks && !o.takesMarks && written.samples() > 0: // another node than the one that was asked

@@ -4,3 +4,7 @@ package writepath
 // with, or drop samples without an error. Answers to remote writes with quorate.ImportHeader have it, so that
 // an import knows that it may not read back what it has sent. Its value names the settings, with commas between them.
 const RewritesHeader = "X-Quorate-Rewrites"
+
+// TenantHeader names the tenant under which a remote write with quorate.ImportHeader is stored. A server that reads another
+// header than the sender's, or none, gives the samples to its default tenant.
+const TenantHeader = "X-Quorate-Tenant"

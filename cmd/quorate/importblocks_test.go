@@ -1,0 +1,68 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/testing/testblocks"
+	"github.com/quorate/quorate/internal/testing/testwait"
+)
+
+func TestTheTenantsOfABucketAreImportedCheckedAndReplaced(t *testing.T) {
+	s := newSite(t, true)
+	at := s.clock.Now().Add(-10 * time.Minute).UnixMilli()
+	bucket := func(value float64) string {
+		dir := t.TempDir()
+		for _, tenant := range []string{"pear", "plum"} {
+			series := testblocks.Floats([]testblocks.Point{{T: at, V: value}, {T: at + 60_000, V: 1}}, "__name__", "up", "pod", tenant)
+			testblocks.Block{External: map[string]string{}, Series: []testblocks.Series{series}}.Write(t, filepath.Join(dir, tenant))
+		}
+		return dir
+	}
+	wrong, right := bucket(1), bucket(2)
+	out, err := s.take(t, wrong)
+	require.NoError(t, err)
+	require.Contains(t, out, "check: 2 of 2 series")
+
+	out, err = s.take(t, right)
+	require.ErrorContains(t, err, "--replace", "the server takes a late conflict with a 2xx")
+	require.Contains(t, out, "the server has other values")
+	out, err = s.take(t, "--replace", "--admin-url="+s.Admin, right)
+	require.NoError(t, err)
+	require.Contains(t, out, "check: 2 of 2 series")
+
+	s.ctl(t, "tenants", "limits", "--all", "drop_labels=[pod]")
+	testwait.For(t, "the limit", func() bool {
+		out, err = s.take(t, "--add-label=run="+time.Now().String(), right)
+		require.NoError(t, err)
+		return strings.Contains(out, "2 of these series are not stored as they were sent")
+	})
+}
+
+func TestAnImportWithTheWrongHeaderSendsNothingToTheDefaultTenant(t *testing.T) {
+	s := newSite(t, true)
+	require.NoError(t, s.node.Close())
+	s.settings.MultiTenancy.Header, s.settings.MultiTenancy.DefaultTenant = "THANOS-TENANT", "fig"
+	s.start(t)
+	series := testblocks.Floats([]testblocks.Point{{T: s.clock.Now().Add(-time.Minute).UnixMilli()}}, "__name__", "up")
+	block, state := testblocks.Block{Series: []testblocks.Series{series}}.Write(t, t.TempDir()), "--state="+filepath.Join(t.TempDir(), "state")
+	_, err := s.take(t, state, "--tenant=pear", block)
+	require.ErrorContains(t, err, `its default tenant "fig"`)
+	out, err := s.take(t, state, "--tenant=pear", "--tenant-header=THANOS-TENANT", block)
+	require.NoError(t, err)
+	require.Contains(t, out, "check: 1 of 1 series")
+
+	other := newSite(t, true)
+	written, err := os.ReadFile(strings.TrimPrefix(state, "--state="))
+	require.NoError(t, err)
+	moved := strings.ReplaceAll(string(written), strings.TrimPrefix(s.HTTP, "http://"), strings.TrimPrefix(other.HTTP, "http://"))
+	require.NoError(t, os.WriteFile(strings.TrimPrefix(state, "--state="), []byte(moved), 0o600))
+	out, err = other.take(t, state, "--tenant=pear", block)
+	require.NoError(t, err)
+	require.Contains(t, out, " samples=1 ", "a new cluster at the same URL gets everything")
+}
