@@ -155,7 +155,7 @@ func addDeltas(points []*point) {
 		if !p.repeats(&added) {
 			added = *p
 		}
-		switch p.sender {
+		switch p.sender { //nolint:exhaustive // a Sender is a hash, not an enumeration
 		case added.sender:
 			p.sender = first.sender
 		case first.sender:
