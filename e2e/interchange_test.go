@@ -72,12 +72,14 @@ func TestImportedAndExportedBlocksAnswerEqual(t *testing.T) {
 	})
 	t.Run("import killed and resumed", func(t *testing.T) {
 		s := startServer(t, "")
-		args := []string{"import", "--url=" + s.url(""), "--batch-samples=150", "--concurrency=3", blocks}
+		gate := newImportGate(t, s.url(""))
+		args := []string{"import", "--url=" + gate.url, "--batch-samples=150", "--concurrency=3", blocks}
 		state := filepath.Join(s.dir, "quorate-import.state")
 		acknowledged := regexp.MustCompile(`"samples": [1-9]`)
 		for n := range 3 {
-			p := startProcess(t, "import", s.dir, s.binary, args...)
 			last, _ := os.ReadFile(state)
+			gate.left.Store(100) // of over 350
+			p := startProcess(t, "import", s.dir, s.binary, args...)
 			testwait.For(t, "the import to record progress", func() bool {
 				now, err := os.ReadFile(state)
 				return p.hasExited() || err == nil && acknowledged.Match(now) && !slices.Equal(now, last)
@@ -87,6 +89,7 @@ func TestImportedAndExportedBlocksAnswerEqual(t *testing.T) {
 			}
 			p.kill(t)
 		}
+		gate.open.Store(true)
 		t.Log(strings.TrimSpace(mustRun(t, s.dir, s.binary, args...)))
 		compareBlocks(t, "imported in four runs", w, real.url(""), s.url(""))
 	})
