@@ -77,6 +77,13 @@ func varint(b []byte) (v uint64, rest []byte, ok bool) {
 }
 
 func longVarint(b []byte) (v uint64, rest []byte, ok bool) {
+	if len(b) >= 6 { // the length of every time from 1971 to 2109
+		x := uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint16(b[4:]))<<32
+		if x&0x808080808080 == 0x008080808080 {
+			x = x&0x007f007f007f | x&0x7f007f007f00>>1
+			return x&0x3fff | x&0x3fff0000>>2 | x&0x3fff00000000>>4, b[6:], true
+		}
+	}
 	for i := range min(len(b), 10) {
 		v |= uint64(b[i]&0x7f) << (7 * i)
 		if b[i] < 0x80 {

@@ -28,13 +28,19 @@ const (
 	v1MetadataUnit   = 5
 )
 
-// labelTag is the tag of each label in an RW 1.0 series.
-const labelTag = v1SeriesLabels<<3 | wireBytes
+// The tags of each series in an RW 1.0 request, and of each label in a series.
+const (
+	seriesTag = v1RequestSeries<<3 | wireBytes
+	labelTag  = v1SeriesLabels<<3 | wireBytes
+)
 
 // parseV1 parses the next part of a prometheus.WriteRequest. After an error, q.next is
 // the start of the invalid field.
 func (q *request) parseV1() error {
 	for q.parsing() {
+		if q.addScrapedV1() {
+			continue
+		}
 		f, _, n := nextField(q.body[q.next:])
 		if n == 0 {
 			return errMalformed
@@ -63,6 +69,51 @@ func (q *request) parseV1() error {
 	return nil
 }
 
+// addScrapedV1 adds the next field if it is a series as a scrape gives it: short labels, and then
+// one float. Otherwise it changes nothing and returns false. It only saves the time of addSeriesV1.
+func (q *request) addScrapedV1() bool {
+	const rowsOfSeries = 2 // the series and its sample
+	b := q.body[q.next:]
+	if len(b) < 3 || b[0] != seriesTag || q.rowsLeft < rowsOfSeries || len(q.StartTimestamps) > 0 {
+		return false
+	}
+	start, size := 2, int(b[1])
+	if size >= 0x80 {
+		start, size = 3, size&0x7f|int(b[2])<<7
+	}
+	if size >= 1<<14 || start+size > len(b) {
+		return false
+	}
+	message := b[start : start+size]
+	labels := skipShortLabels(message, 0)
+	if labels == 0 || labels > size {
+		return false
+	}
+	rest := message[labels:]
+	if !isShortSample(rest) || 2+int(rest[1]) != len(rest) {
+		return false
+	}
+	s, ok := parseSample(rest[2:])
+	if !ok || s.start != 0 {
+		return false
+	}
+	q.rowsLeft -= rowsOfSeries
+	q.Timestamps = append(q.Timestamps, s.timestamp)
+	q.Values = append(q.Values, s.value)
+	q.next += start + size
+	q.endSeries(q.hasher.labelBytes(message[:labels]), span{start: uint32(q.next - size), end: uint32(q.next)})
+	return true
+}
+
+// skipShortLabels returns where the labels of up to 127 bytes end that begin at message[i].
+// That is past the message if the last one is cut off.
+func skipShortLabels(message []byte, i int) int {
+	for i+1 < len(message) && message[i] == labelTag && message[i+1] < 0x80 {
+		i += 2 + int(message[i+1])
+	}
+	return i
+}
+
 // addSeriesV1 adds a TimeSeries without parsing its labels. The key is computed from
 // their bytes, which are contiguous in the messages of all known senders.
 func (q *request) addSeriesV1(m span) error {
@@ -73,10 +124,7 @@ func (q *request) addSeriesV1(m span) error {
 	var labels labelRun
 	for i := 0; i < len(message); {
 		start := i
-		// The usual case: a run of labels of up to 127 bytes each.
-		for i+1 < len(message) && message[i] == labelTag && message[i+1] < 0x80 {
-			i += 2 + int(message[i+1])
-		}
+		i = skipShortLabels(message, i)
 		var f field
 		if i > start {
 			f.number = v1SeriesLabels
