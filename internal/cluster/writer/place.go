@@ -95,6 +95,33 @@ func (q *request) placeRow(r row) *part {
 	return p
 }
 
+// placeScraped places a float as placeRow would, if that needs no decision: its series has a ref,
+// and its batch was begun and has room. Otherwise it changes nothing and returns false.
+func (q *request) placeScraped(series int32, at uint32) bool {
+	b, t := q.current, q.in.Timestamps[at]
+	if b == nil || !b.valid.Contains(t) || b.expiring != nil {
+		return false
+	}
+	route := &q.routes[series]
+	chain := b.chains[route.Hash%uint64(len(b.chains))]
+	if len(chain) == 0 {
+		return false
+	}
+	p := chain[len(chain)-1]
+	if route.Set != p.number || !p.hasRoom() {
+		return false
+	}
+	p.batch.Check += wire.RefCheckOf(route.Ref, route.Hash)
+	p.rows[0] = append(p.rows[0], row{wire.SectionFloats, series, at})
+	p.batch.Series = append(p.batch.Series, wire.ByRef(route.Ref))
+	p.batch.Timestamps = append(p.batch.Timestamps, t)
+	p.batch.Values = append(p.batch.Values, q.in.Values[at])
+	if len(q.in.StartTimestamps) > 0 {
+		p.batch.StartTimestamps = append(p.batch.StartTimestamps, q.in.StartTimestamps[at])
+	}
+	return true
+}
+
 // placeRun adds the floats from..end of a series to the part that has just taken the one before,
 // while they are of its bucket, and fit into the part. It returns how many it has added.
 // A backfill has thousands of them.
@@ -161,11 +188,8 @@ func (q *request) nameIn(p *part, series int32) (wire.RowSeries, bool) {
 // partFor returns the part for the next row of a shard, or nil if no set takes the row.
 func (q *request) partFor(b *bucketParts, shard int) *part {
 	chain := b.chains[shard]
-	if n := len(chain); n > 0 {
-		p := chain[n-1]
-		if p.batch.Rows() < maxPartRows && p.bytes < maxPartBytes {
-			return p
-		}
+	if n := len(chain); n > 0 && chain[n-1].hasRoom() {
+		return chain[n-1]
 	}
 	set := b.bucket.Writable(shard)
 	if set == nil {
@@ -178,6 +202,8 @@ func (q *request) partFor(b *bucketParts, shard int) *part {
 	b.chains[shard] = append(chain, p)
 	return p
 }
+
+func (p *part) hasRoom() bool { return p.batch.Rows() < maxPartRows && p.bytes < maxPartBytes }
 
 func (q *request) newPart() *part {
 	n := len(q.freeParts)

@@ -80,6 +80,10 @@ func (q *request) placeTurn() {
 			t.floats, t.histograms, t.exemplars = s.FloatEnd, s.HistogramEnd, s.ExemplarEnd
 			continue
 		}
+		if t.floats+1 == s.FloatEnd && !t.full() && q.placeScraped(i, t.floats) {
+			t.floats++
+			t.bytes += turnRowBytes
+		}
 		if t.floats < s.FloatEnd && !q.placeUntil(wire.SectionFloats, i, &t.floats, s.FloatEnd) ||
 			t.histograms < s.HistogramEnd && !q.placeUntil(wire.SectionHistograms, i, &t.histograms, s.HistogramEnd) ||
 			t.exemplars < s.ExemplarEnd && !q.placeUntil(wire.SectionExemplars, i, &t.exemplars, s.ExemplarEnd) {
