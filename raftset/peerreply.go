@@ -169,48 +169,56 @@ func refusal(err error) []byte {
 
 // openReply reads an answer; a refusal becomes an error.
 func openReply(message []byte) (*response, error) {
-	body, err := openMessage(message)
-	if err != nil {
+	m := new(response)
+	if err := m.decode(message); err != nil {
 		return nil, err
 	}
-	m := new(response)
-	r := nodeproto.NewReader(body)
-	for r.Next() {
-		switch r.Field() {
+	return m, nil
+}
+
+// decode is openReply for a caller that has the memory.
+func (r *response) decode(message []byte) error {
+	body, err := openMessage(message)
+	if err != nil {
+		return err
+	}
+	fields := nodeproto.NewReader(body)
+	for fields.Next() {
+		switch fields.Field() {
 		case responseVerdict:
-			m.verdict = verdict(min(r.Uint(), math.MaxUint8))
+			r.verdict = verdict(min(fields.Uint(), math.MaxUint8))
 		case responseReason:
-			m.reason = string(r.Bytes())
+			r.reason = string(fields.Bytes())
 		case responseTerm:
-			m.term = r.Uint()
+			r.term = fields.Uint()
 		case responseSuccess:
-			m.success = r.Bool()
+			r.success = fields.Bool()
 		case responseLastIndex:
-			m.lastIndex = r.Uint()
+			r.lastIndex = fields.Uint()
 		case responseNoBackoff:
-			m.noBackoff = r.Bool()
+			r.noBackoff = fields.Bool()
 		case responsePromise:
-			m.promise = r.Uint()
+			r.promise = fields.Uint()
 		case responseCommitted:
-			m.committed = r.Uint()
+			r.committed = fields.Uint()
 		case responseSlowDisk:
-			m.slowDisk = r.Bool()
+			r.slowDisk = fields.Bool()
 		case responseTerms:
-			m.terms = r.AppendUints(m.terms)
+			r.terms = fields.AppendUints(r.terms)
 		case responseReadIndexes:
-			m.readIndexes = r.AppendUints(m.readIndexes)
+			r.readIndexes = fields.AppendUints(r.readIndexes)
 		case responseRollCall:
-			m.rollCall = r.Bytes()
+			r.rollCall = fields.Bytes()
 		default: // of a newer version
 		}
 	}
-	if err := r.Err("answer"); err != nil {
-		return nil, fmt.Errorf("%w: %w", errMalformed, err)
+	if err := fields.Err("answer"); err != nil {
+		return fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if m.verdict != answered {
-		return nil, &refusedError{verdict: m.verdict, reason: m.reason}
+	if r.verdict != answered {
+		return &refusedError{verdict: r.verdict, reason: r.reason}
 	}
-	return m, nil
+	return nil
 }
 
 // reply encodes what the library answered to a command.

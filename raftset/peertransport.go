@@ -134,10 +134,11 @@ func (t *peerTransport) call(id raft.ServerID, l letter, response any) error {
 	}
 }
 
-func (t *peerTransport) read(to Member, answer []byte, response any) error {
-	m, err := openReply(answer)
+func (t *peerTransport) read(to Member, answer []byte, into any) error {
+	var m response
+	err := m.decode(answer)
 	if err == nil {
-		err = readReply(m, response)
+		err = readReply(&m, into)
 	}
 	if err != nil {
 		t.group.host.metrics.refusals.Inc()
@@ -246,7 +247,7 @@ func (t *peerTransport) heartbeat(id raft.ServerID, args *raft.AppendEntriesRequ
 	if kind == askPromise && resp.Success && resp.Term == args.Term {
 		t.lease.promised(args.Term, to.Replica, sent, answer.span)
 	}
-	t.noteAppend(id, args, resp)
+	g.progress.heard(args.Term, to.Replica, 0)
 	g.progress.knows(args.Term, to.Replica, answer.committed)
 	return nil
 }

@@ -66,8 +66,11 @@ type pace struct {
 func (p *pace) noteHeartbeat(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.heard, p.bypassed = now, true
-	p.setLocked(never)
+	p.heard = now
+	if !p.bypassed {
+		p.bypassed = true
+		p.setLocked(never)
+	}
 }
 
 // lastContact returns when a follower last heard from a leader.

@@ -67,11 +67,15 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 	case raft.Leader, raft.Shutdown:
 		return timeout // a leader that steps down counts as heard of then
 	}
+	silence := now.Sub(g.leaderHeard())
+	if silence < timeout/2 {
+		return timeout - silence + 1 // nobody's turn comes earlier
+	}
 	turn, votes := g.turnToRun()
 	if !votes && g.leader().Replica == 0 {
 		return timeout // a learner only has to forget its leader, since it may be asked for its vote
 	}
-	wait := timeout + time.Duration(turn)*timeout/vigilTurn - now.Sub(g.leaderHeard())
+	wait := timeout + time.Duration(turn)*timeout/vigilTurn - silence
 	if wait >= 0 {
 		return wait + 1
 	}
@@ -91,12 +95,12 @@ func (g *Group) leaderHeard() time.Time {
 // that led last; votes is false when it is none of them. Impaired voters come
 // first, so that they miss their leader when a fit one asks for their vote.
 func (g *Group) turnToRun() (turn int, votes bool) {
-	_, last := g.raft.LeaderWithID()
+	last := g.leader()
 	servers := g.roster.latest().servers
 	for _, impaired := range [...]bool{true, false} {
 		for _, s := range servers {
 			switch {
-			case s.suffrage != raft.Voter || s.serverID() == last:
+			case s.suffrage != raft.Voter || s.Member == last:
 			case g.host.isImpaired(s.Node) != impaired:
 			case s.Replica == g.local.Replica:
 				return turn, true
