@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"testing"
@@ -7,27 +7,28 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
 
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/metasvc"
 )
 
 // planAround1970 extends the retention, and opens two buckets before 1970 and one after.
-func (r *rig) planAround1970(t *testing.T) {
+func planAround1970(t *testing.T, r *Rig) {
 	t.Helper()
 	policy := metasvc.DefaultPolicy()
 	policy.Span, policy.Retention = time.Hour, 100*365*24*time.Hour
-	r.leader.do(t, metasvc.AlterPolicy{ID: 1, Term: 1, Policy: policy})
-	for _, from := range []int64{-2 * hour, -hour, 0} {
-		r.plan(t, from)
+	r.Leader.Do(t, metasvc.AlterPolicy{ID: 1, Term: 1, Policy: policy})
+	for _, from := range []int64{-2 * Hour, -Hour, 0} {
+		r.Plan(t, from)
 	}
 }
 
 func TestWindowsOverSeveralBucketsBefore1970HaveAllSamples(t *testing.T) {
-	r := newRig(t)
-	r.planAround1970(t)
+	r := NewRig(t)
+	planAround1970(t, r)
 	rain := labels.FromStrings("__name__", "rain_mm")
-	r.mustWrite(t, metric{rain, []float{{-hour - 1, 1}, {-hour, 2}, {-1, 4}, {0, 8}}})
+	r.MustWrite(t, Metric{rain, []Float{{-Hour - 1, 1}, {-Hour, 2}, {-1, 4}, {0, 8}}})
 	engine := engineOf(t, prometheus.NewRegistry(), false)
-	for end, want := range map[int64]float64{0: 15, -1: 7, -hour: 3} {
+	for end, want := range map[int64]float64{0: 15, -1: 7, -Hour: 3} {
 		q := query{text: "sum_over_time(rain_mm[2h])", start: end, end: end}
 		if got := valuesOf(t, q.run(t.Context(), t, r, engine).Result)["{}"]; got != want {
 			t.Errorf("the sum at %d is %v, want %v", end, got, want)

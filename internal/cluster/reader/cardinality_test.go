@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"cmp"
@@ -9,22 +9,24 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/index"
+
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 func TestStatsCountOverAllShards(t *testing.T) {
-	r := newRigOf(t, 2)
+	r := NewRigOf(t, 2)
 	postings := index.NewMemPostings()
-	var written []metric
+	var written []Metric
 	for name, series := range map[string]int{"small": 20, "medium": 39, "large": 40} {
 		for i := range series {
 			l := labels.FromStrings("__name__", name, "host", fmt.Sprintf("%s-%d", name, i), "zone", fmt.Sprint(i%7))
-			written = append(written, metric{l, []float{{at(0), 1}}})
+			written = append(written, Metric{l, []Float{{At(0), 1}}})
 			postings.Add(storage.SeriesRef(len(written)), l)
 		}
 	}
-	r.mustWrite(t, written...)
+	r.MustWrite(t, written...)
 	for _, limit := range []int{1, 10_000} {
-		got, _, err := r.Stats(t.Context(), r.tenant, "__name__", limit)
+		got, _, err := r.Stats(t.Context(), r.Tenant, "__name__", limit)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testpromql"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
 )
@@ -41,7 +42,7 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 			if round == 2 { // enough for several pages of values and series
 				pods = 120
 			}
-			h := newChurn(t, newRigOf(t, others), rand.New(rand.NewPCG(testsize.Seed(t, 7), uint64(round))), pods)
+			h := newChurn(t, NewRigOf(t, others), rand.New(rand.NewPCG(testsize.Seed(t, 7), uint64(round))), pods)
 			for event := range events {
 				h.next(t, events-event)
 				for i := range queries {
@@ -49,7 +50,7 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 					if i%2 == 0 {
 						ctx = queryctx.WithoutCache(ctx)
 					}
-					seen.compare(t, q, with.run(ctx, t, h.rig, q), q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without))
+					seen.compare(t, q, with.run(ctx, t, h.Rig, q), q.over(ctx, t, promql.ForTenant(h.model, h.Tenant), without))
 				}
 			}
 		})
@@ -62,12 +63,12 @@ func TestExpressionsUnderChurnEqualPrometheusEngine(t *testing.T) {
 type churn struct{ *history }
 
 // churnSpan covers two buckets that can be sealed, and half of the current one.
-const churnSpan = 5 * hour / 2
+const churnSpan = 5 * Hour / 2
 
 // newChurn begins a history with a number of pods at a time.
-func newChurn(t *testing.T, r *rig, rng *rand.Rand, pods int) churn {
+func newChurn(t *testing.T, r *Rig, rng *rand.Rand, pods int) churn {
 	t.Helper()
-	h := churn{newHistory(t, r, rng, now.Truncate(time.Hour).UnixMilli())}
+	h := churn{newHistory(t, r, rng, Now.Truncate(time.Hour).UnixMilli())}
 	h.coming = nil
 	for slot := range pods {
 		var names []string
@@ -76,7 +77,7 @@ func newChurn(t *testing.T, r *rig, rng *rand.Rand, pods int) churn {
 			if names = append(names, name); rng.IntN(5) == 0 { // a pod that returns has a gap
 				name = pick(rng, names...)
 			}
-			to := min(from+1+rng.Int64N(pick(rng, hour/60, hour/10, hour/10, hour/10, hour/2)), end)
+			to := min(from+1+rng.Int64N(pick(rng, Hour/60, Hour/10, Hour/10, Hour/10, Hour/2)), end)
 			pod := labels.NewBuilder(labels.FromStrings("ns", fmt.Sprint("n", slot%(3+pods/10)), "pod", name))
 			if slot%3 > 0 {
 				pod.Set("id", "/pods/"+name+"/scope")
@@ -85,7 +86,7 @@ func newChurn(t *testing.T, r *rig, rng *rand.Rand, pods int) churn {
 			from = (to/60_000+2)*60_000 + pick(rng, 0, -1, rng.Int64N(60_000))
 		}
 	}
-	slices.SortStableFunc(h.coming, func(a, b oneSample) int { return cmp.Compare(a.t, b.t) })
+	slices.SortStableFunc(h.coming, func(a, b oneSample) int { return cmp.Compare(a.T, b.T) })
 	return h
 }
 
@@ -108,7 +109,7 @@ func (h churn) extendLives(t *testing.T) {
 	late := make([]oneSample, 1+h.rng.IntN(8))
 	for i := range late {
 		late[i] = pick(h.rng, h.touched, pick(h.rng, h.written...))
-		late[i].t = min(max(late[i].t+h.rng.Int64N(hour)-hour/2, h.start), h.start+churnSpan)
+		late[i].T = min(max(late[i].T+h.rng.Int64N(Hour)-Hour/2, h.start), h.start+churnSpan)
 	}
 	h.write(t, late)
 }
@@ -116,31 +117,31 @@ func (h churn) extendLives(t *testing.T) {
 // deleteAround deletes the start, the end or all of some lives.
 func (h churn) deleteAround(t *testing.T) {
 	t.Helper()
-	h.delete(t, h.touched.t-pick(h.rng, 0, hour/10), h.touched.t+pick(h.rng, 0, hour/10), h.matcher(pick(h.rng, "pod", "pod", "ns", "__name__")))
+	h.delete(t, h.touched.T-pick(h.rng, 0, Hour/10), h.touched.T+pick(h.rng, 0, Hour/10), h.matcher(pick(h.rng, "pod", "pod", "ns", "__name__")))
 }
 
 // reopen loads the open sets again from their files and logs, as a restart does.
 func (h churn) reopen(t *testing.T) {
 	t.Helper()
 	h.awaitKeeper(t)
-	for _, set := range h.client.Map().Sets() {
-		if replica, err := h.home(set).Get(set.ID); err == nil && replica.Sealed() == nil {
+	for _, set := range h.Client.Map().Sets() {
+		if replica, err := h.Home(set).Get(set.ID); err == nil && replica.Sealed() == nil {
 			require.NoError(t, replica.Group().Close())
-			require.NoError(t, h.openReplica(t.Context(), set))
+			require.NoError(t, h.OpenReplica(t.Context(), set))
 		}
 	}
-	h.awaitLeaders(t)
+	h.AwaitLeaders(t)
 }
 
 // query returns a query about a sample, which often lies at an edge of a window.
 func (h churn) query() query {
 	rng := h.rng
 	about := pick(rng, h.touched, pick(rng, h.written...))
-	q := query{step: pick[int64](rng, 60_000, 25_000, 300_000), end: about.t + pick(rng, 0, pick[int64](rng, -1, 119_999, 299_999, 300_000), rng.Int64N(hour/12))}
+	q := query{step: pick[int64](rng, 60_000, 25_000, 300_000), end: about.T + pick(rng, 0, pick[int64](rng, -1, 119_999, 299_999, 300_000), rng.Int64N(Hour/12))}
 	if q.start = q.end; rng.IntN(3) == 0 {
 		q.start, q.end = q.start-q.step*rng.Int64N(8), q.end+q.step*rng.Int64N(8)
 	}
-	g := testpromql.Expressions{Rand: rng, At: about.t / 1000, Matchers: func() string { return h.matchers(about.labels) }}
+	g := testpromql.Expressions{Rand: rng, At: about.T / 1000, Matchers: func() string { return h.matchers(about.labels) }}
 	own := about.labels.Get(labels.MetricName) + "{MATCHER}"
 	switch kind := rng.IntN(10); {
 	case kind == 0 && q.start == q.end:

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"fmt"
@@ -6,25 +6,27 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
+
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 // Functions and arithmetic drop __type__ with the name, wherever the series are.
 func TestSeriesThatDifferOnlyInTheirTypeCollide(t *testing.T) {
-	r := newRigOf(t, 2)
+	r := NewRigOf(t, 2)
 	const hosts = 8
 	for host := range hosts {
 		ls := labels.FromStrings("__name__", "m_total", "host", fmt.Sprint(host))
 		typed := labels.NewBuilder(ls).Set("__type__", "counter")
-		r.mustWrite(t, metric{ls, []float{{at(-1230), 1}, {at(-1200), 2}}}, metric{typed.Labels(), []float{{at(-30), 3}, {at(0), 4}}})
+		r.MustWrite(t, Metric{ls, []Float{{At(-1230), 1}, {At(-1200), 2}}}, Metric{typed.Labels(), []Float{{At(-30), 3}, {At(0), 4}}})
 		if host%2 == 0 {
 			typed.Del("__type__")
 		}
-		r.mustWrite(t, metric{typed.Set("__name__", "fleet_total").Labels(), []float{{at(-30), 3}, {at(0), 4}}})
+		r.MustWrite(t, Metric{typed.Set("__name__", "fleet_total").Labels(), []Float{{At(-30), 3}, {At(0), 4}}})
 	}
 	registry := prometheus.NewRegistry()
 	engine := engineOf(t, registry, false)
 	run := func(text string) evaluated {
-		return query{text: text, start: at(-1200), end: at(0), step: 1200_000}.run(t.Context(), t, r, engine)
+		return query{text: text, start: At(-1200), end: At(0), step: 1200_000}.run(t.Context(), t, r, engine)
 	}
 	if got, err := run("m_total * 8").Matrix(); err != nil || len(got) != hosts || got.TotalSamples() != 2*hosts {
 		t.Errorf("the product is %v, error %v, want one series of two values for each host", got, err)

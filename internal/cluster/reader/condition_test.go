@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"bytes"
@@ -9,11 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -38,10 +40,10 @@ func (p withoutConditions) Stream(ctx context.Context, to quorate.NodeID, method
 	return p.Peers.Stream(ctx, to, method, req)
 }
 
-func (r *rig) useNewestFormat(t testing.TB) {
+func useNewestFormat(t testing.TB, r *Rig) {
 	t.Helper()
-	r.leader.do(t, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
-	testwait.For(t, "the format in the map", func() bool { return r.client.Map().Format() == quorate.NewestFormat })
+	r.Leader.Do(t, metasvc.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+	testwait.For(t, "the format in the map", func() bool { return r.Client.Map().Format() == quorate.NewestFormat })
 }
 
 func TestAlternativesAreReadFromNodesOfBothVersions(t *testing.T) {
@@ -50,32 +52,32 @@ func TestAlternativesAreReadFromNodesOfBothVersions(t *testing.T) {
 	require.NoError(t, err)
 	matchers := filter.Matchers()
 	for _, older := range []bool{true, false} {
-		r := newRigOf(t, 2)
+		r := NewRigOf(t, 2)
 		if older {
-			r.live.Peers = withoutConditions{r.live.Peers, []byte(matchers[0].Value)}
+			r.Live.Peers = withoutConditions{r.Live.Peers, []byte(matchers[0].Value)}
 		} else {
-			r.useNewestFormat(t)
+			useNewestFormat(t, r)
 		}
 		for _, job := range []string{"a", "b", "c", "d", "e"} {
-			r.mustWrite(t, metric{labels.FromStrings("__name__", "m", "job", job), []float{{at(-3600), 1}, {at(0), 1}}})
+			r.MustWrite(t, Metric{labels.FromStrings("__name__", "m", "job", job), []Float{{At(-3600), 1}, {At(0), 1}}})
 		}
-		require.Len(t, r.read(t, matchers...), 3)
+		require.Len(t, r.Read(t, matchers...), 3)
 
-		today, _, _, err := r.CountSeries(t.Context(), r.tenant, cardinality.Question{Matchers: matchers, Limit: 1})
+		today, _, _, err := r.CountSeries(t.Context(), r.Tenant, cardinality.Question{Matchers: matchers, Limit: 1})
 		require.NoError(t, err)
 		require.EqualValues(t, 3, today.NumSeries)
 
-		v := variable{start: at(-7200), end: at(0), matcher: matchers[0]}
-		q := v.open(t.Context(), t, r).(*querier)
+		v := variable{start: At(-7200), end: At(0), matcher: matchers[0]}
+		q := v.open(t.Context(), t, r).(*reader.Querier)
 		found := v.read(t, q)
 		require.Equal(t, []string{"a", "b", "c"}, found.jobs)
 		require.Len(t, found.series, 3)
 
-		plan := &kernel.Plan{Matchers: matchers, Start: at(0), End: at(0), Step: 1, Function: kernel.Rate, Window: 2 * hour}
+		plan := &kernel.Plan{Matchers: matchers, Start: At(0), End: At(0), Step: 1, Function: kernel.Rate, Window: 2 * Hour}
 		answer, err := q.Evaluate(t.Context(), plan, kernel.Room{MaxValues: 1e6})
 		require.NoError(t, err)
 		require.Len(t, answer.Series, 3)
-		require.Equal(t, older, r.network.called(string(nodeproto.MethodSetEvaluate)) == 0)
+		require.Equal(t, older, r.Network.Called(string(nodeproto.MethodSetEvaluate)) == 0)
 		require.NoError(t, q.Close())
 	}
 }

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -13,13 +13,15 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/promql"
 )
 
-var _, _ promql.SeriesCounter = (*Reader)(nil), Reads{}
+var _, _ promql.SeriesCounter = (*reader.Reader)(nil), reader.Reads{}
 
 // withoutCount is a way to nodes that do not know how to count series.
 type withoutCount struct{ nodeproto.Peers }
@@ -32,25 +34,25 @@ func (p withoutCount) Call(ctx context.Context, to quorate.NodeID, method string
 }
 
 // countRig has the metrics large and small today, and half of each the day before.
-func countRig(t *testing.T, others int) (r *rig, today *index.MemPostings) {
+func countRig(t *testing.T, others int) (r *Rig, today *index.MemPostings) {
 	t.Helper()
-	r, today = newRigOf(t, others), index.NewMemPostings()
-	r.plan(t, at(0)/hour*hour-24*hour)
-	var written []metric
+	r, today = NewRigOf(t, others), index.NewMemPostings()
+	r.Plan(t, At(0)/Hour*Hour-24*Hour)
+	var written []Metric
 	for name, series := range map[string]int{"small": 20, "large": 60} {
 		for i := range series {
 			l := labels.FromStrings("__name__", name, "host", fmt.Sprintf("%s-%d", name, i), "zone", fmt.Sprint(i%7))
-			samples := []float{{at(0), 1}}
+			samples := []Float{{At(0), 1}}
 			if i%2 == 0 {
-				samples = append([]float{{at(-24 * 3600), 1}}, samples...)
+				samples = append([]Float{{At(-24 * 3600), 1}}, samples...)
 			}
-			written = append(written, metric{l, samples})
+			written = append(written, Metric{l, samples})
 			if name == "large" {
 				today.Add(storage.SeriesRef(len(written)), l)
 			}
 		}
 	}
-	r.mustWrite(t, written...)
+	r.MustWrite(t, written...)
 	return r, today
 }
 
@@ -58,10 +60,10 @@ func TestSelectedSeriesAreCountedWithTheDayBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, others := range []int{0, 2} {
 			r, postings := countRig(t, others)
-			question := cardinality.Question{Matchers: []*labels.Matcher{named("large")}, Label: "zone", Limit: 100}
+			question := cardinality.Question{Matchers: []*labels.Matcher{Named("large")}, Label: "zone", Limit: 100}
 			check := func(when string) {
 				t.Helper()
-				today, before, warnings, err := r.CountSeries(t.Context(), r.tenant, question)
+				today, before, warnings, err := r.CountSeries(t.Context(), r.Tenant, question)
 				if err != nil || len(warnings) > 0 || before == nil {
 					t.Fatalf("%s, counting ends with %v, %v, %v", when, before, warnings, err)
 				}
@@ -86,12 +88,12 @@ func TestSelectedSeriesAreCountedWithTheDayBefore(t *testing.T) {
 			}
 			check("with open sets")
 			if others > 0 {
-				r.live.Peers = withoutCount{r.live.Peers}
+				r.Live.Peers = withoutCount{r.Live.Peers}
 				check("with nodes of an earlier version")
 				continue
 			}
-			r.keep(t)
-			r.seal(t, at(-24*3600))
+			r.Keep(t)
+			r.Seal(t, At(-24*3600))
 			check("with a sealed day before")
 		}
 	})
@@ -100,7 +102,7 @@ func TestSelectedSeriesAreCountedWithTheDayBefore(t *testing.T) {
 func TestAllSeriesAreCountedFromTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := countRig(t, 0)
-		today, before, _, err := r.CountSeries(t.Context(), r.tenant, cardinality.Question{Label: "__name__", Limit: 1})
+		today, before, _, err := r.CountSeries(t.Context(), r.Tenant, cardinality.Question{Label: "__name__", Limit: 1})
 		if err != nil || today.NumSeries != 80 || before == nil || before.NumSeries != 40 {
 			t.Fatalf("counted %+v, %+v, %v", today, before, err)
 		}
@@ -116,15 +118,15 @@ func TestAllSeriesAreCountedFromTheIndex(t *testing.T) {
 func TestADayBeforeThatCannotBeReadIsLeftOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := countRig(t, 0)
-		day := r.client.Map().Bucket(1, at(-24*3600))
-		r.home(day.Sets[0]).Remove(day.Sets[0].ID)
-		today, before, warnings, err := r.CountSeries(queryctx.Partially(t.Context()), r.tenant, cardinality.Question{Limit: 1})
+		day := r.Client.Map().Bucket(1, At(-24*3600))
+		r.Home(day.Sets[0]).Remove(day.Sets[0].ID)
+		today, before, warnings, err := r.CountSeries(queryctx.Partially(t.Context()), r.Tenant, cardinality.Question{Limit: 1})
 		if err != nil || today.NumSeries != 80 || before != nil || len(warnings) != 1 {
 			t.Errorf("counted %+v, %+v, %v, %v; want today's series and a warning", today, before, warnings, err)
 		}
-		r2 := newRig(t)
-		r2.mustWrite(t, manySeries(5, at(0))...)
-		if today, before, warnings, err := r2.CountSeries(t.Context(), r2.tenant, cardinality.Question{Limit: 1}); err != nil || today.NumSeries != 5 || before != nil || len(warnings) != 0 {
+		r2 := NewRig(t)
+		r2.MustWrite(t, ManySeries(5, At(0))...)
+		if today, before, warnings, err := r2.CountSeries(t.Context(), r2.Tenant, cardinality.Question{Limit: 1}); err != nil || today.NumSeries != 5 || before != nil || len(warnings) != 0 {
 			t.Errorf("on the first day, counted %+v, %+v, %v, %v", today, before, warnings, err)
 		}
 	})

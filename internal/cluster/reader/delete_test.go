@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -14,21 +14,15 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
 
-func (r *rig) mustDelete(t testing.TB, mint, maxt int64, matchers ...*labels.Matcher) {
-	t.Helper()
-	if err := r.DeleteSeries(t.Context(), r.tenant, mint, maxt, matchers...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// deletions counts the deletions that the metadata keep for a time's bucket.
-func (r *rig) deletions(ts int64) (n int) {
-	for _, set := range r.client.Map().Bucket(1, ts).Sets {
-		n += len(r.client.Map().DeletionsOf(set.ID))
+// deletionsAt counts the deletions that the metadata keep for a time's bucket.
+func deletionsAt(r *Rig, ts int64) (n int) {
+	for _, set := range r.Client.Map().Bucket(1, ts).Sets {
+		n += len(r.Client.Map().DeletionsOf(set.ID))
 	}
 	return n
 }
@@ -36,51 +30,51 @@ func (r *rig) deletions(ts int64) (n int) {
 // The life of a bucket in which samples are deleted: before it is sealed, from
 // the file, from the file and the overlay over it, and after they were merged.
 func TestDeletedSamplesStayDeleted(t *testing.T) {
-	r := newRig(t)
-	r.keep(t)
+	r := NewRig(t)
+	r.Keep(t)
 	a, b := labels.FromStrings("__name__", "m", "s", "a"), labels.FromStrings("__name__", "m", "s", "b")
 	reads := func(step string, wantA, wantB string) {
 		t.Helper()
 		t.Log(step)
-		expect(t, r.read(t, named("m")), `{__name__="m", s="a"}:`+wantA, `{__name__="m", s="b"}:`+wantB)
+		Expect(t, r.Read(t, Named("m")), `{__name__="m", s="a"}:`+wantA, `{__name__="m", s="b"}:`+wantB)
 	}
 	onlyA := labels.MustNewMatcher(labels.MatchRegexp, "s", "a|x")
 	for i := range int64(6) {
-		r.mustWrite(t, metric{a, []float{{at(-3600 + i), 1}, {at(-60 + i), 1}}}, metric{b, []float{{at(-3600 + i), 1}}})
+		r.MustWrite(t, Metric{a, []Float{{At(-3600 + i), 1}, {At(-60 + i), 1}}}, Metric{b, []Float{{At(-3600 + i), 1}}})
 	}
-	r.mustDelete(t, at(-3600), at(-3599), onlyA, named("m"))
+	r.MustDelete(t, At(-3600), At(-3599), onlyA, Named("m"))
 	reads("deleted from open sets", " -3598=1 -3597=1 -3596=1 -3595=1 -60=1 -59=1 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1")
-	r.mustWrite(t, metric{a, []float{{at(-3600), 2}}})
+	r.MustWrite(t, Metric{a, []Float{{At(-3600), 2}}})
 	reads("written again", " -3600=2 -3598=1 -3597=1 -3596=1 -3595=1 -60=1 -59=1 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1")
-	r.seal(t, at(-3600))
+	r.Seal(t, At(-3600))
 	reads("sealed", " -3600=2 -3598=1 -3597=1 -3596=1 -3595=1 -60=1 -59=1 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1")
-	r.mustDelete(t, at(-3598), at(-59), onlyA)
+	r.MustDelete(t, At(-3598), At(-59), onlyA)
 	reads("deleted from a file and a log", " -3600=2 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1")
-	r.mustWrite(t, metric{a, []float{{at(-3597), 3}, {at(-3590), 3}}}, metric{b, []float{{at(-3597), 3}, {at(-3590), 3}}})
+	r.MustWrite(t, Metric{a, []Float{{At(-3597), 3}, {At(-3590), 3}}}, Metric{b, []Float{{At(-3597), 3}, {At(-3590), 3}}})
 	reads("late ones over it, one in a deleted one's place", " -3600=2 -3597=3 -3590=3 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1 -3590=3")
-	r.mustDelete(t, at(-3590), at(-3590), named("m"))
+	r.MustDelete(t, At(-3590), At(-3590), Named("m"))
 	reads("deleted from the overlay", " -3600=2 -3597=3 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1")
-	r.seal(t, at(-3600))
+	r.Seal(t, At(-3600))
 	reads("merged", " -3600=2 -3597=3 -58=1 -57=1 -56=1 -55=1", " -3600=1 -3599=1 -3598=1 -3597=1 -3596=1 -3595=1")
-	if n := r.deletions(at(-3600)); n != 0 {
+	if n := deletionsAt(r, At(-3600)); n != 0 {
 		t.Errorf("%d deletions are kept for a file they were folded into", n)
 	}
-	r.mustDelete(t, math.MinInt64, math.MaxInt64, labels.MustNewMatcher(labels.MatchEqual, "s", "b"))
-	expect(t, r.read(t, named("m")), `{__name__="m", s="a"}: -3600=2 -3597=3 -58=1 -57=1 -56=1 -55=1`)
+	r.MustDelete(t, math.MinInt64, math.MaxInt64, labels.MustNewMatcher(labels.MatchEqual, "s", "b"))
+	Expect(t, r.Read(t, Named("m")), `{__name__="m", s="a"}: -3600=2 -3597=3 -58=1 -57=1 -56=1 -55=1`)
 }
 
 func TestDeletedRangesMayReachOverAQuerysOwn(t *testing.T) {
-	r := newRig(t)
-	r.keep(t)
-	m := metric{labels: labels.FromStrings("__name__", "m")}
+	r := NewRig(t)
+	r.Keep(t)
+	m := Metric{Labels: labels.FromStrings("__name__", "m")}
 	for i := range int64(20) {
-		m.floats = append(m.floats, float{at(-3600 + i), 1})
+		m.Floats = append(m.Floats, Float{At(-3600 + i), 1})
 	}
-	r.mustWrite(t, m)
-	r.seal(t, at(-3600))
+	r.MustWrite(t, m)
+	r.Seal(t, At(-3600))
 	deleted := [][2]int64{{-3597, -3596}, {-3593, -3591}, {-3588, -3587}}
 	for _, d := range deleted {
-		r.mustDelete(t, at(d[0]), at(d[1]), named("m"))
+		r.MustDelete(t, At(d[0]), At(d[1]), Named("m"))
 	}
 	for from := int64(-3602); from < -3578; from++ {
 		for to := from; to < -3578; to++ {
@@ -90,8 +84,8 @@ func TestDeletedRangesMayReachOverAQuerysOwn(t *testing.T) {
 					want += fmt.Sprintf(" %d=1", i)
 				}
 			}
-			hints := &storage.SelectHints{Start: at(from), End: at(to)}
-			for way, got := range map[string][]string{"samples": r.readHinted(t, hints), "chunks": r.readChunks(t, hints)} {
+			hints := &storage.SelectHints{Start: At(from), End: At(to)}
+			for way, got := range map[string][]string{"samples": readHinted(t, r, hints), "chunks": readChunks(t, r, hints)} {
 				if got = append(got, `{__name__="m"}:`); got[0] != want {
 					t.Fatalf("%s of [%d, %d] are %q, want %q", way, from, to, got[0], want)
 				}
@@ -101,126 +95,126 @@ func TestDeletedRangesMayReachOverAQuerysOwn(t *testing.T) {
 }
 
 func TestADeletionOfNothingBurdensNoFile(t *testing.T) {
-	r := newRig(t)
-	r.keep(t)
-	r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}}})
-	r.seal(t, at(-3600))
-	r.mustDelete(t, math.MinInt64, math.MaxInt64, named("other"))
-	r.mustDelete(t, at(-60), at(0), named("m")) // of another bucket
-	if n := r.deletions(at(-3600)); n != 0 {
+	r := NewRig(t)
+	r.Keep(t)
+	r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-3600), 1}}})
+	r.Seal(t, At(-3600))
+	r.MustDelete(t, math.MinInt64, math.MaxInt64, Named("other"))
+	r.MustDelete(t, At(-60), At(0), Named("m")) // of another bucket
+	if n := deletionsAt(r, At(-3600)); n != 0 {
 		t.Errorf("%d deletions are kept, want none", n)
 	}
 	for range 3 {
-		r.mustDelete(t, at(-3600), at(-3500), named("m"))
+		r.MustDelete(t, At(-3600), At(-3500), Named("m"))
 	}
-	if n := r.deletions(at(-3600)); n != 1 {
+	if n := deletionsAt(r, At(-3600)); n != 1 {
 		t.Errorf("%d deletions are kept of one asked for three times, want one", n)
 	}
-	expect(t, r.read(t, named("m")))
+	Expect(t, r.Read(t, Named("m")))
 }
 
 func TestADeletionOnFilesReturnsWhenItIsEffective(t *testing.T) {
-	r := newRig(t)
-	k := r.keep(t)
-	r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}, {at(0), 2}}})
-	r.seal(t, at(-3600))
-	k.stop("effect", true)
+	r := NewRig(t)
+	k := r.Keep(t)
+	r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-3600), 1}, {At(0), 2}}})
+	r.Seal(t, At(-3600))
+	k.Hold("effect", true)
 	done := make(chan error, 1)
-	go func() { done <- r.DeleteSeries(t.Context(), r.tenant, at(-3600), at(-3600), named("m")) }()
-	testwait.For(t, "the deletion in the map", func() bool { return r.deletions(at(-3600)) == 1 })
-	expect(t, r.read(t, named("m")), `{__name__="m"}: 0=2`) // already
+	go func() { done <- r.DeleteSeries(t.Context(), r.Tenant, At(-3600), At(-3600), Named("m")) }()
+	testwait.For(t, "the deletion in the map", func() bool { return deletionsAt(r, At(-3600)) == 1 })
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: 0=2`) // already
 	select {
 	case err := <-done:
 		t.Fatalf("the deletion ended with %v while it was pending", err)
 	default:
 	}
-	k.stop("effect", false)
-	r.do(t)
+	k.Hold("effect", false)
+	r.TouchMap(t)
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	if got := r.metric(t, "deletions_total", "ok"); got != 1 {
+	if got := r.MetricValue(t, "deletions_total", "ok"); got != 1 {
 		t.Errorf("%v deletions are counted, want one", got)
 	}
 }
 
 func TestADeletionWaitsForASealThatIsUnderWay(t *testing.T) {
-	r := newRig(t)
-	k := r.keep(t)
+	r := NewRig(t)
+	k := r.Keep(t)
 	l := labels.FromStrings("__name__", "m")
-	r.mustWrite(t, metric{l, []float{{at(-3600), 1}, {at(-3599), 1}, {at(0), 2}}})
+	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}, {At(-3599), 1}, {At(0), 2}}})
 	for _, step := range []string{"of a first set", "of an overlay"} {
-		k.stop("judge", true)
-		r.askForSeal(t, at(-3600))
+		k.Hold("judge", true)
+		r.AskForSeal(t, At(-3600))
 		testwait.For(t, "the seal "+step+" in the log", func() bool {
-			b := r.client.Map().Bucket(1, at(-3600))
+			b := r.Client.Map().Bucket(1, At(-3600))
 			return !slices.ContainsFunc(slices.Concat(b.Sets, b.Overlays), func(s *metasvc.ReplicaSet) bool {
 				return s != nil && s.State == metasvc.ReplicaSetOpen && len(s.Reports) == 0
 			})
 		})
 		done := make(chan error, 1)
-		go func() { done <- r.DeleteSeries(t.Context(), r.tenant, at(-3600), at(-3600), named("m")) }()
-		r.do(t)
+		go func() { done <- r.DeleteSeries(t.Context(), r.Tenant, At(-3600), At(-3600), Named("m")) }()
+		r.TouchMap(t)
 		select {
 		case err := <-done:
 			t.Fatalf("%s: the deletion ended with %v while the seal was under way", step, err)
 		case <-t.Context().Done():
 		default:
 		}
-		k.stop("judge", false)
-		r.do(t)
+		k.Hold("judge", false)
+		r.TouchMap(t)
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		expect(t, r.read(t, named("m")), `{__name__="m"}: -3599=1 0=2`)
-		r.mustWrite(t, metric{l, []float{{at(-3600), 5}}}) // late, to be deleted in the next round
-		expect(t, r.read(t, named("m")), `{__name__="m"}: -3600=5 -3599=1 0=2`)
+		Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3599=1 0=2`)
+		r.MustWrite(t, Metric{l, []Float{{At(-3600), 5}}}) // late, to be deleted in the next round
+		Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=5 -3599=1 0=2`)
 	}
 }
 
 func TestADeletionOnABaseIsNotLostToTheSealOfItsOverlay(t *testing.T) {
-	r := newRig(t)
-	k := r.keep(t)
+	r := NewRig(t)
+	k := r.Keep(t)
 	l := labels.FromStrings("__name__", "m")
-	r.mustWrite(t, metric{l, []float{{at(-3600), 1}, {at(-3599), 1}}})
-	r.seal(t, at(-3600))
-	r.mustWrite(t, metric{l, []float{{at(-3500), 2}}})
-	k.stop("seal", true) // the metadata want it, and the log does not have it yet
-	b := r.client.Map().Bucket(1, at(-3600))
+	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}, {At(-3599), 1}}})
+	r.Seal(t, At(-3600))
+	r.MustWrite(t, Metric{l, []Float{{At(-3500), 2}}})
+	k.Hold("seal", true) // the metadata want it, and the log does not have it yet
+	b := r.Client.Map().Bucket(1, At(-3600))
 	overlays := slices.DeleteFunc(slices.Clone(b.OverlayIDs), func(id quorate.ReplicaSetID) bool { return id == 0 })
-	if err := r.client.RequestSeal(t.Context(), overlays); err != nil {
+	if err := r.Client.RequestSeal(t.Context(), overlays); err != nil {
 		t.Fatal(err)
 	}
-	testwait.For(t, "the intent to seal", func() bool { return r.client.Map().Set(overlays[0]).Sealing() != nil })
+	testwait.For(t, "the intent to seal", func() bool { return r.Client.Map().Set(overlays[0]).Sealing() != nil })
 	done := make(chan error, 1)
-	go func() { done <- r.DeleteSeries(t.Context(), r.tenant, at(-3600), at(-3500), named("m")) }()
-	testwait.For(t, "the deletion in the overlay's log", func() bool { return !slices.Contains(r.read(t, named("m")), `{__name__="m"}: -3600=1 -3599=1 -3500=2`) })
-	expect(t, r.read(t, named("m")), `{__name__="m"}: -3600=1 -3599=1`)
-	k.stop("seal", false)
-	r.do(t)
+	go func() { done <- r.DeleteSeries(t.Context(), r.Tenant, At(-3600), At(-3500), Named("m")) }()
+	testwait.For(t, "the deletion in the overlay's log", func() bool { return !slices.Contains(r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3599=1 -3500=2`) })
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3599=1`)
+	k.Hold("seal", false)
+	r.TouchMap(t)
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	expect(t, r.read(t, named("m")))
+	Expect(t, r.Read(t, Named("m")))
 }
 
 func TestADeletionIsInALogOnceHoweverOftenItIsTried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.setWriteTimeout(partTimeout)
-		sets := r.client.Map().Bucket(1, at(0)).Sets
-		there, err := r.replicas.Get(sets[0].ID)
+		r := NewRig(t)
+		r.SetWriteTimeout(PartTimeout)
+		sets := r.Client.Map().Bucket(1, At(0)).Sets
+		there, err := r.Replicas.Get(sets[0].ID)
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.replicas.Remove(sets[1].ID)
+		r.Replicas.Remove(sets[1].ID)
 		view, err := there.View(t.Context(), nil) // brings the entries that every leader begins with
 		if err != nil {
 			t.Fatal(err)
 		}
 		view.Close()
 		before := there.Group().Status().AppliedIndex
-		if err := r.DeleteSeries(t.Context(), r.tenant, at(-10), at(0), named("m")); quorate.KindOf(err) != quorate.Unavailable {
+		if err := r.DeleteSeries(t.Context(), r.Tenant, At(-10), At(0), Named("m")); quorate.KindOf(err) != quorate.Unavailable {
 			t.Fatalf("got %v, want Unavailable", err)
 		}
 		if got := there.Group().Status().AppliedIndex; got != before+1 {
@@ -230,17 +224,17 @@ func TestADeletionIsInALogOnceHoweverOftenItIsTried(t *testing.T) {
 }
 
 func TestDeletionsThatBreakARuleAreInvalid(t *testing.T) {
-	r := newRig(t)
+	r := NewRig(t)
 	for name, err := range map[string]error{
-		"no matchers":       r.DeleteSeries(t.Context(), r.tenant, 0, 1),
-		"an empty range":    r.DeleteSeries(t.Context(), r.tenant, 1, 0, named("m")),
-		"too many matchers": r.DeleteSeries(t.Context(), r.tenant, 0, 1, slices.Repeat([]*labels.Matcher{named("m")}, 65)...),
+		"no matchers":       r.DeleteSeries(t.Context(), r.Tenant, 0, 1),
+		"an empty range":    r.DeleteSeries(t.Context(), r.Tenant, 1, 0, Named("m")),
+		"too many matchers": r.DeleteSeries(t.Context(), r.Tenant, 0, 1, slices.Repeat([]*labels.Matcher{Named("m")}, 65)...),
 	} {
 		if quorate.KindOf(err) != quorate.Invalid {
 			t.Errorf("%s: got %v, want Invalid", name, err)
 		}
 	}
-	if err := r.DeleteSeries(t.Context(), 99, 0, 1, named("m")); quorate.KindOf(err) != quorate.NotFound {
+	if err := r.DeleteSeries(t.Context(), 99, 0, 1, Named("m")); quorate.KindOf(err) != quorate.NotFound {
 		t.Errorf("for a tenant that does not exist got %v, want NotFound", err)
 	}
 	if err := r.CleanTombstones(t.Context(), 99); quorate.KindOf(err) != quorate.NotFound {
@@ -249,62 +243,62 @@ func TestDeletionsThatBreakARuleAreInvalid(t *testing.T) {
 }
 
 func TestADeletionWithoutALeaderIsUnavailableAtTheDeadline(t *testing.T) {
-	r := newRig(t)
-	r.setWriteTimeout(200 * time.Millisecond)
-	for _, s := range r.client.Map().Bucket(1, at(0)).Sets {
-		r.replicas.Remove(s.ID)
+	r := NewRig(t)
+	r.SetWriteTimeout(200 * time.Millisecond)
+	for _, s := range r.Client.Map().Bucket(1, At(0)).Sets {
+		r.Replicas.Remove(s.ID)
 	}
-	err := r.DeleteSeries(t.Context(), r.tenant, at(-10), at(0), named("m"))
+	err := r.DeleteSeries(t.Context(), r.Tenant, At(-10), At(0), Named("m"))
 	if quorate.KindOf(err) != quorate.Unavailable {
 		t.Errorf("got %v, want Unavailable", err)
 	}
-	if got := r.metric(t, "deletions_total", "error"); got != 1 {
+	if got := r.MetricValue(t, "deletions_total", "error"); got != 1 {
 		t.Errorf("%v failed deletions are counted, want one", got)
 	}
 }
 
 func TestCleaningTombstonesReplacesTheFilesThatHaveAny(t *testing.T) {
-	r := newRig(t)
-	r.keep(t)
+	r := NewRig(t)
+	r.Keep(t)
 	var mu sync.Mutex
 	var compacted []quorate.ReplicaSetID
-	r.compact = func(_ context.Context, set quorate.ReplicaSetID) error {
+	r.Compact = func(_ context.Context, set quorate.ReplicaSetID) error {
 		mu.Lock()
 		defer mu.Unlock()
 		compacted = append(compacted, set)
 		return nil
 	}
-	var all []metric // series of both shards
+	var all []Metric // series of both shards
 	for _, s := range []string{"a", "b", "c", "d", "e", "f"} {
-		all = append(all, metric{labels.FromStrings("__name__", "m", "s", s), []float{{at(-7200), 1}, {at(-3600), 1}, {at(0), 1}}})
+		all = append(all, Metric{labels.FromStrings("__name__", "m", "s", s), []Float{{At(-7200), 1}, {At(-3600), 1}, {At(0), 1}}})
 	}
-	r.mustWrite(t, all...)
-	r.seal(t, at(-7200))
-	r.seal(t, at(-3600))
+	r.MustWrite(t, all...)
+	r.Seal(t, At(-7200))
+	r.Seal(t, At(-3600))
 	// Late samples stay, in the one shard that has them.
-	r.mustWrite(t, metric{all[0].labels, []float{{at(-3500), 2}}})
-	r.mustDelete(t, at(-3600), at(-3600), named("m"))
-	want := r.read(t, named("m"))
-	before := r.client.Map()
-	if err := r.CleanTombstones(t.Context(), r.tenant); err != nil {
+	r.MustWrite(t, Metric{all[0].Labels, []Float{{At(-3500), 2}}})
+	r.MustDelete(t, At(-3600), At(-3600), Named("m"))
+	want := r.Read(t, Named("m"))
+	before := r.Client.Map()
+	if err := r.CleanTombstones(t.Context(), r.Tenant); err != nil {
 		t.Fatal(err)
 	}
-	after := r.client.Map()
-	if r.deletions(at(-3600)) != 0 {
+	after := r.Client.Map()
+	if deletionsAt(r, At(-3600)) != 0 {
 		t.Error("deletions are kept after tombstones were cleaned")
 	}
 	for shard := range 2 {
-		if b, a := before.Bucket(1, at(-3600)), after.Bucket(1, at(-3600)); b.SetIDs[shard] == a.SetIDs[shard] || a.Overlays[shard] != nil {
+		if b, a := before.Bucket(1, At(-3600)), after.Bucket(1, At(-3600)); b.SetIDs[shard] == a.SetIDs[shard] || a.Overlays[shard] != nil {
 			t.Errorf("shard %d has the file with what was deleted", shard)
 		}
-		if b, a := before.Bucket(1, at(-7200)), after.Bucket(1, at(-7200)); b.SetIDs[shard] != a.SetIDs[shard] {
+		if b, a := before.Bucket(1, At(-7200)), after.Bucket(1, At(-7200)); b.SetIDs[shard] != a.SetIDs[shard] {
 			t.Errorf("shard %d was rewritten, and nothing was deleted from it", shard)
 		}
 	}
-	open := slices.Concat(after.Bucket(1, at(0)).SetIDs, after.Bucket(1, at(3600)).SetIDs)
+	open := slices.Concat(after.Bucket(1, At(0)).SetIDs, after.Bucket(1, At(3600)).SetIDs)
 	slices.Sort(compacted)
 	if !slices.Equal(compacted, open) {
 		t.Errorf("open sets %v were compacted, want %v", compacted, open)
 	}
-	expect(t, r.read(t, named("m")), want...)
+	Expect(t, r.Read(t, Named("m")), want...)
 }

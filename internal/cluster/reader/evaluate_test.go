@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -21,11 +21,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/remoteread"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/testing/testpromql"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -89,9 +91,9 @@ func isNarrowed(query upstream.Query) bool {
 	return within(query.(interface{ Explain() *plan.Part }).Explain())
 }
 
-func (q query) run(ctx context.Context, t *testing.T, r *rig, engine upstream.QueryEngine) evaluated {
+func (q query) run(ctx context.Context, t *testing.T, r *Rig, engine upstream.QueryEngine) evaluated {
 	t.Helper()
-	return q.over(ctx, t, promql.ForTenant(r, r.tenant), engine)
+	return q.over(ctx, t, promql.ForTenant(r, r.Tenant), engine)
 }
 
 func (q query) over(ctx context.Context, t *testing.T, source storage.Queryable, engine upstream.QueryEngine) evaluated {
@@ -233,21 +235,21 @@ func valuesOf(t *testing.T, r *upstream.Result) map[string]float64 {
 
 // A node of before native histograms would take their rows for empty ones.
 func TestNativeHistogramsGoOnlyToNodesThatReadThem(t *testing.T) {
-	r := newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(3, 3)), now.Truncate(time.Hour).UnixMilli())
+	r := newHistory(t, NewRigOf(t, 2), rand.New(rand.NewPCG(3, 3)), Now.Truncate(time.Hour).UnixMilli())
 	r.write(t, r.coming)
 	plan := &kernel.Plan{
-		Matchers: []*labels.Matcher{named("latency")}, Start: at(-3600), End: at(0), Step: 60_000,
-		Function: kernel.Rate, Window: hour, Aggregation: kernel.Sum,
+		Matchers: []*labels.Matcher{Named("latency")}, Start: At(-3600), End: At(0), Step: 60_000,
+		Function: kernel.Rate, Window: Hour, Aggregation: kernel.Sum,
 	}
-	q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	q, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
-	own := r.live.Peers
+	own := r.Live.Peers
 	ask := func(l *remoteread.Layer, reads bool) *kernel.Result {
-		r.live.Peers = histogramReader{own, reads}
-		results := remoteread.Evaluate(t.Context(), r.tenant, []remoteread.Read{{Layer: l, Plan: plan}}, kernel.Room{MaxValues: 1e6})
+		r.Live.Peers = histogramReader{own, reads}
+		results := remoteread.Evaluate(t.Context(), r.Tenant, []remoteread.Read{{Layer: l, Plan: plan}}, kernel.Room{MaxValues: 1e6})
 		defer results.Stop()
 		result, err := results.Next()
 		if err != nil && !errors.Is(err, kernel.NativeHistograms) {
@@ -256,8 +258,8 @@ func TestNativeHistogramsGoOnlyToNodesThatReadThem(t *testing.T) {
 		return result
 	}
 	found := 0
-	for _, shard := range q.(*querier).pinned.shards {
-		l := shard.base.(*remoteread.Layer)
+	for _, base := range q.(*reader.Querier).Bases() {
+		l := base.(*remoteread.Layer)
 		if result := ask(l, true); result == nil || !result.HasHistograms() {
 			continue
 		}

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"math/rand/v2"
@@ -9,23 +9,25 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/query/kernel"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 func TestEvaluationsSideBySideGiveBackWhatEachHasReceived(t *testing.T) {
-	r := newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(3, 3)), now.Truncate(time.Hour).UnixMilli())
+	r := newHistory(t, NewRigOf(t, 2), rand.New(rand.NewPCG(3, 3)), Now.Truncate(time.Hour).UnixMilli())
 	r.write(t, r.coming)
-	opened, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	opened, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 	require.NoError(t, err)
 	defer opened.Close()
-	q := opened.(*querier)
-	before := q.pinned.remoteBytes.Load()
+	q := opened.(*reader.Querier)
+	before := q.RemoteBytes().Load()
 	var other sync.Once // another reader of the query receives meanwhile
-	plan := &kernel.Plan{Matchers: []*labels.Matcher{named("latency")}, Start: at(-3600), End: at(0), Step: 60_000, Function: kernel.Rate, Window: hour}
+	plan := &kernel.Plan{Matchers: []*labels.Matcher{Named("latency")}, Start: At(-3600), End: At(0), Step: 60_000, Function: kernel.Rate, Window: Hour}
 	_, err = q.Evaluate(t.Context(), plan, kernel.Room{MaxValues: 1e6, Take: func(int) error {
-		other.Do(func() { q.pinned.remoteBytes.Add(-7) })
+		other.Do(func() { q.RemoteBytes().Add(-7) })
 		return nil
 	}})
 	require.NoError(t, err)
-	require.Equal(t, before-7, q.pinned.remoteBytes.Load())
+	require.Equal(t, before-7, q.RemoteBytes().Load())
 }

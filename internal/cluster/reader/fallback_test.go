@@ -1,12 +1,10 @@
-package reader
+package reader_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"maps"
 	"regexp"
-	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 // causes has, for each expected reason of a fallback, a regular expression for the queries that may have it.
@@ -38,10 +37,10 @@ func newStrictEngine(t *testing.T, expected causes) *strictEngine {
 	return &strictEngine{engine: engineOf(t, registry, false), registry: registry, causes: expected}
 }
 
-func (e *strictEngine) run(ctx context.Context, t *testing.T, r *rig, q query) evaluated {
+func (e *strictEngine) run(ctx context.Context, t *testing.T, r *Rig, q query) evaluated {
 	t.Helper()
 	before, got := e.fallbacks, q.run(ctx, t, r, e.engine)
-	require.Zero(t, r.failures.Load(), "a kernel of %+v failed", q)
+	require.Zero(t, r.KernelFailures.Load(), "a kernel of %+v failed", q)
 	e.fallbacks = fallbacksOf(t, e.registry)
 	for reason, n := range e.fallbacks {
 		if n == before[reason] || got.Err != nil && (reason == "duplicates" || reason == "parameter") { // the engine words these errors
@@ -73,16 +72,6 @@ func fallbacksOf(t *testing.T, registry *prometheus.Registry) map[string]int {
 	return all
 }
 
-// kernelFailures counts the lines of a log that report a failed kernel.
-type kernelFailures struct{ atomic.Int64 }
-
-func (f *kernelFailures) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("a query kernel failed")) {
-		f.Add(1)
-	}
-	return len(line), nil
-}
-
 func TestAFailedKernelIsReportedAndItsQueryAnswered(t *testing.T) {
 	fault := errors.New("malformed rows")
 	for name, c := range map[string]struct {
@@ -93,21 +82,21 @@ func TestAFailedKernelIsReportedAndItsQueryAnswered(t *testing.T) {
 	}{
 		"in one bucket":          {"max_over_time(m[5m])", fault, 1, map[string]int{"read_failed": 1}},
 		"of states over buckets": {"max_over_time(m[2h])", fault, 1, map[string]int{}},
-		"on an unreachable node": {"max_over_time(m[5m])", errCut, 0, map[string]int{"read_failed": 1}},
+		"on an unreachable node": {"max_over_time(m[5m])", ErrCut, 0, map[string]int{"read_failed": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, registry := newRigOf(t, 2), prometheus.NewRegistry()
-			r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}, {at(-10), 7}}})
-			r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, _ int) error {
+			r, registry := NewRigOf(t, 2), prometheus.NewRegistry()
+			r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-3600), 1}, {At(-10), 7}}})
+			r.Network.SetHarm(func(_ context.Context, _ quorate.NodeID, method string, _ int) error {
 				if method == string(nodeproto.MethodSetEvaluate) {
 					return c.err
 				}
 				return nil
 			})
-			got := query{text: c.text, start: at(0), end: at(0)}.run(t.Context(), t, r, engineOf(t, registry, false))
+			got := query{text: c.text, start: At(0), end: At(0)}.run(t.Context(), t, r, engineOf(t, registry, false))
 			require.NoError(t, got.Err)
 			require.Equal(t, map[string]float64{"{}": 7}, valuesOf(t, got.Result))
-			require.Equal(t, c.logged, r.failures.Load())
+			require.Equal(t, c.logged, r.KernelFailures.Load())
 			require.Equal(t, c.fallbacks, fallbacksOf(t, registry))
 		})
 	}

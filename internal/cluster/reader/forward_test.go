@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -13,36 +13,29 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// manySeries are series of both shards, with a sample each.
-func manySeries(n int, ts int64) (all []metric) {
-	for i := range n {
-		all = append(all, metric{labels.FromStrings("__name__", "m", "i", fmt.Sprintf("%04d", i)), []float{{ts, float64(i)}}})
-	}
-	return all
-}
-
 func TestAWriteToOtherNodesIsAnsweredAsOneHere(t *testing.T) {
-	here, away := newRig(t), newRigOf(t, 2)
-	for round, request := range [][]metric{
-		manySeries(20, at(-10)),
-		manySeries(20, at(-5)),
-		append(manySeries(20, at(-5)), metric{labels.FromStrings("__name__", "x"), []float{{at(-1), 1}, {at(-1), 2}}}), // duplicates, and a conflict
-		{{labels.FromStrings("__name__", "x"), []float{{at(-1), 3}, {at(0), 1}}}},
+	here, away := NewRig(t), NewRigOf(t, 2)
+	for round, request := range [][]Metric{
+		ManySeries(20, At(-10)),
+		ManySeries(20, At(-5)),
+		append(ManySeries(20, At(-5)), Metric{labels.FromStrings("__name__", "x"), []Float{{At(-1), 1}, {At(-1), 2}}}), // duplicates, and a conflict
+		{{labels.FromStrings("__name__", "x"), []Float{{At(-1), 3}, {At(0), 1}}}},
 	} {
-		want, wantSent, wantErr := here.write(t, request...)
-		got, gotSent, gotErr := away.write(t, request...)
+		want, wantSent, wantErr := here.Write(t, request...)
+		got, gotSent, gotErr := away.Write(t, request...)
 		if got != want || fmt.Sprint(gotErr) != fmt.Sprint(wantErr) || quorate.KindOf(gotErr) != quorate.KindOf(wantErr) {
 			t.Errorf("round %d got %+v, %v; want %+v, %v", round, got, gotErr, want, wantErr)
 		}
-		if gotSent.parsed != wantSent.parsed {
-			t.Errorf("round %d: labels were parsed %d times, want %d: refs that other nodes give are used", round, gotSent.parsed, wantSent.parsed)
+		if gotSent.Parsed != wantSent.Parsed {
+			t.Errorf("round %d: labels were parsed %d times, want %d: refs that other nodes give are used", round, gotSent.Parsed, wantSent.Parsed)
 		}
 	}
-	expect(t, away.read(t, named("m")), here.read(t, named("m"))...)
-	if away.network.called(string(nodeproto.MethodSetWrite)) == 0 || away.network.called(string(nodeproto.MethodSetPin)) == 0 {
+	Expect(t, away.Read(t, Named("m")), here.Read(t, Named("m"))...)
+	if away.Network.Called(string(nodeproto.MethodSetWrite)) == 0 || away.Network.Called(string(nodeproto.MethodSetPin)) == 0 {
 		t.Error("nothing went to other nodes")
 	}
 }
@@ -50,28 +43,28 @@ func TestAWriteToOtherNodesIsAnsweredAsOneHere(t *testing.T) {
 // A node that is away for a while is latency.
 func TestAWriteWaitsForANodeThatIsAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRigOf(t, 2)
-		r.mustWrite(t, manySeries(20, at(-10))...)
-		for _, node := range r.nodes {
-			r.network.setDown(node, true)
+		r := NewRigOf(t, 2)
+		r.MustWrite(t, ManySeries(20, At(-10))...)
+		for _, node := range r.Nodes {
+			r.Network.SetDown(node, true)
 		}
 		done := make(chan error, 1)
 		go func() {
-			_, err := r.Append(t.Context(), r.tenant, (&sent{metrics: manySeries(20, at(-5))}).request())
+			_, err := r.Append(t.Context(), r.Tenant, (&Sent{Metrics: ManySeries(20, At(-5))}).Request())
 			done <- err
 		}()
-		testwait.For(t, "a few tries", func() bool { return r.metric(t, "retries_total") > 3 })
-		r.network.setDown(r.nodes[0], false)
-		r.network.setDown(r.nodes[1], false)
+		testwait.For(t, "a few tries", func() bool { return r.MetricValue(t, "retries_total") > 3 })
+		r.Network.SetDown(r.Nodes[0], false)
+		r.Network.SetDown(r.Nodes[1], false)
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		if n := len(r.read(t, named("m"))); n != 20 {
+		if n := len(r.Read(t, Named("m"))); n != 20 {
 			t.Errorf("%d series are read, want 20", n)
 		}
-		r.setWriteTimeout(partTimeout)
-		r.network.setDown(r.nodes[0], true)
-		result, _, err := r.write(t, manySeries(20, at(-1))...)
+		r.SetWriteTimeout(PartTimeout)
+		r.Network.SetDown(r.Nodes[0], true)
+		result, _, err := r.Write(t, ManySeries(20, At(-1))...)
 		if quorate.KindOf(err) != quorate.Unavailable || result.Floats == 0 || result.Floats == 20 {
 			t.Errorf("with one node away got %+v, %v; want the other's rows stored, and Unavailable", result, err)
 		}
@@ -80,19 +73,19 @@ func TestAWriteWaitsForANodeThatIsAway(t *testing.T) {
 
 // An answer that is lost leaves the outcome unknown; the retry finds it done.
 func TestAWriteWhoseAnswerIsLostIsSentAgain(t *testing.T) {
-	r := newRigOf(t, 2)
+	r := NewRigOf(t, 2)
 	var mu sync.Mutex
 	lost := map[quorate.NodeID]bool{}
-	r.network.setHarm(func(_ context.Context, to quorate.NodeID, method string, n int) error {
+	r.Network.SetHarm(func(_ context.Context, to quorate.NodeID, method string, n int) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if method != string(nodeproto.MethodSetWrite) || n == 0 || lost[to] {
 			return nil
 		}
 		lost[to] = true
-		return errCut
+		return ErrCut
 	})
-	result, _, err := r.write(t, manySeries(20, at(-10))...)
+	result, _, err := r.Write(t, ManySeries(20, At(-10))...)
 	if err != nil || result.Floats != 20 || result.Duplicates != 20 {
 		t.Errorf("got %+v, %v; want all 20 rows stored, as duplicates of the first try", result, err)
 	}
@@ -105,10 +98,10 @@ func TestAWriteWhoseAnswerIsLostIsSentAgain(t *testing.T) {
 func TestAWriteGivesUpOnANodeThatHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRigOf(t, 2)
+		r := NewRigOf(t, 2)
 		var once sync.Once
 		hung := make(chan struct{})
-		r.network.setHarm(func(ctx context.Context, _ quorate.NodeID, method string, n int) error {
+		r.Network.SetHarm(func(ctx context.Context, _ quorate.NodeID, method string, n int) error {
 			hangs := false
 			if method == string(nodeproto.MethodSetWrite) && n == 0 {
 				once.Do(func() { hangs = true })
@@ -121,7 +114,7 @@ func TestAWriteGivesUpOnANodeThatHangs(t *testing.T) {
 			return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
 		})
 		start := time.Now()
-		result, _, err := r.write(t, manySeries(20, at(-10))...)
+		result, _, err := r.Write(t, ManySeries(20, At(-10))...)
 		if err != nil || result.Floats != 20 {
 			t.Errorf("got %+v, %v; want all stored", result, err)
 		}

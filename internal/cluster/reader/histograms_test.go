@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testhistograms"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/promql"
@@ -39,13 +40,13 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := &histogramHistory{history: newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 36), uint64(round))), now.Truncate(time.Hour).UnixMilli())}
+			h := &histogramHistory{history: newHistory(t, NewRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 36), uint64(round))), Now.Truncate(time.Hour).UnixMilli())}
 			for _, event := range []func(*testing.T){h.writeAll, h.flushAll, h.sealAll, h.changeSealed, h.cool} {
 				event(t)
 				for range queries {
 					q, ctx := h.histogramQuery(), pick(h.rng, t.Context(), queryctx.WithoutCache(t.Context()))
-					oracle := func(q query) evaluated { return q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without) }
-					got, want := with.run(ctx, t, h.rig, q), oracle(q)
+					oracle := func(q query) evaluated { return q.over(ctx, t, promql.ForTenant(h.model, h.Tenant), without) }
+					got, want := with.run(ctx, t, h.Rig, q), oracle(q)
 					if resetConflict(got) == "" && !q.hasStepWithResetConflict(want, oracle) {
 						delete(want.Warnings, resetConflict(want))
 					}
@@ -64,12 +65,12 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 // Earlier releases have stored such histograms. Prometheus would add them for ever.
 func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
 	t.Parallel()
-	h := &histogramHistory{history: newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), now.Truncate(time.Hour).UnixMilli())}
-	h.start -= hour
-	h.planShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + hour}, wire.ShardHashVersion, 2)
+	h := &histogramHistory{history: newHistory(t, NewRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), Now.Truncate(time.Hour).UnixMilli())}
+	h.start -= Hour
+	h.PlanShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + Hour}, wire.ShardHashVersion, 2)
 	for s := range 4 {
 		ls, samples := labels.FromStrings("__name__", "m", "inst", fmt.Sprint(s)), testhistograms.Kind{Floats: s == 0, Observations: 3}.Series(h.rng, h.start, 20_000, 540)
-		_, err := h.model.Append(t.Context(), h.tenant, requestOfSamples(ls, samples))
+		_, err := h.model.Append(t.Context(), h.Tenant, requestOfSamples(ls, samples))
 		require.NoError(t, err)
 		for _, sample := range samples[100*s:] {
 			if s == 0 {
@@ -78,18 +79,18 @@ func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
 				sample.H.ZeroThreshold = math.NaN()
 			}
 		}
-		_, err = h.Append(t.Context(), h.tenant, requestOfSamples(ls, samples))
+		_, err = h.Append(t.Context(), h.Tenant, requestOfSamples(ls, samples))
 		require.NoError(t, err)
 	}
 	seen, with, without := agreement{uncounted: true}, engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
 	for _, event := range []func(*testing.T){func(*testing.T) {}, h.flushAll, h.sealAll} {
 		event(t)
 		for _, text := range []string{"rate(m[5m])", "sum(increase(m[2h]))", "histogram_count(rate(m[2h]))", "sum(m)", "irate(m[5m])", "sum_over_time(m[1m])", "rate(m[5m]) + rate(m[9m])"} {
-			q := query{text: text, start: h.start, end: h.start + 3*hour, step: hour / 3}
-			want := compacted(q.over(t.Context(), t, promql.ForTenant(h.model, h.tenant), without))
+			q := query{text: text, start: h.start, end: h.start + 3*Hour, step: Hour / 3}
+			want := compacted(q.over(t.Context(), t, promql.ForTenant(h.model, h.Tenant), without))
 			require.NoError(t, want.Err)
-			seen.compare(t, q, compacted(q.run(t.Context(), t, h.rig, with)), want)
-			seen.compare(t, q, compacted(q.run(t.Context(), t, h.rig, without)), want)
+			seen.compare(t, q, compacted(q.run(t.Context(), t, h.Rig, with)), want)
+			seen.compare(t, q, compacted(q.run(t.Context(), t, h.Rig, without)), want)
 		}
 	}
 	require.Positive(t, seen.values)
@@ -123,8 +124,8 @@ type histogramHistory struct {
 var histogramMetrics = []string{"usual", "custom", "rescaled", "gauge", "any"}
 
 func (h *histogramHistory) writeAll(t *testing.T) {
-	h.start -= hour
-	h.planShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + hour}, wire.ShardHashVersion, 2)
+	h.start -= Hour
+	h.PlanShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + Hour}, wire.ShardHashVersion, 2)
 	for s := range 4 * len(histogramMetrics) {
 		name, kind := histogramMetrics[s/4], testhistograms.Any(h.rng)
 		kind.Huge = false // Prometheus then rounds, and finds false resets where its chunks begin
@@ -135,8 +136,8 @@ func (h *histogramHistory) writeAll(t *testing.T) {
 			kind.Shift, kind.Observations = 46, 60
 		}
 		ls := labels.FromStrings("__name__", name, "inst", fmt.Sprint(s%4), "job", fmt.Sprint(s%2))
-		skipped, interval := pick(h.rng, 0, h.rng.Int64N(hour)), pick[int64](h.rng, 12_000, 30_000)
-		samples := kind.Series(h.rng, h.start+skipped, interval, int((3*hour-2*skipped)/interval))
+		skipped, interval := pick(h.rng, 0, h.rng.Int64N(Hour)), pick[int64](h.rng, 12_000, 30_000)
+		samples := kind.Series(h.rng, h.start+skipped, interval, int((3*Hour-2*skipped)/interval))
 		late := h.rng.IntN(len(samples))
 		h.send(t, requestOfSamples(ls, samples[:late]), requestOfSamples(ls, samples[late+1:]))
 		if in := requestOfSamples(ls, samples[late:late+1]); s%4 == 0 {
@@ -148,7 +149,7 @@ func (h *histogramHistory) writeAll(t *testing.T) {
 }
 
 func requestOfSamples(ls labels.Labels, samples []chunk.Sample) *wire.WriteRequest {
-	in := (&sent{metrics: []metric{{labels: ls}}}).request()
+	in := (&Sent{Metrics: []Metric{{Labels: ls}}}).Request()
 	for _, s := range samples {
 		switch {
 		case s.H != nil:
@@ -165,16 +166,16 @@ func requestOfSamples(ls labels.Labels, samples []chunk.Sample) *wire.WriteReque
 
 func (h *histogramHistory) send(t *testing.T, requests ...*wire.WriteRequest) {
 	for _, in := range requests {
-		_, err := h.model.Append(t.Context(), h.tenant, in)
+		_, err := h.model.Append(t.Context(), h.Tenant, in)
 		require.NoError(t, err)
-		_, err = h.Append(t.Context(), h.tenant, in)
+		_, err = h.Append(t.Context(), h.Tenant, in)
 		require.NoError(t, err)
 	}
 }
 
 func (h *histogramHistory) eachBucket(t *testing.T, do func(*testing.T)) {
 	for i := range int64(3) {
-		h.touched.t = h.start + i*hour
+		h.touched.T = h.start + i*Hour
 		do(t)
 	}
 }
@@ -183,8 +184,8 @@ func (h *histogramHistory) flushAll(t *testing.T) { h.eachBucket(t, h.flush) }
 func (h *histogramHistory) sealAll(t *testing.T)  { h.eachBucket(t, h.sealBucket) }
 
 func (h *histogramHistory) changeSealed(t *testing.T) {
-	from := h.start + h.rng.Int64N(2*hour)
-	h.delete(t, from, from+h.rng.Int64N(hour), labels.MustNewMatcher(labels.MatchEqual, "inst", "2"))
+	from := h.start + h.rng.Int64N(2*Hour)
+	h.delete(t, from, from+h.rng.Int64N(Hour), labels.MustNewMatcher(labels.MatchEqual, "inst", "2"))
 	h.send(t, h.late...)
 	h.awaitKeeper(t)
 }
@@ -202,8 +203,8 @@ func (archivedFile) Close() error                                         { retu
 func (h *histogramHistory) cool(t *testing.T) {
 	h.sealAll(t)
 	h.eachBucket(t, func(t *testing.T) {
-		for _, set := range h.client.Map().Bucket(1, h.touched.t).Sets {
-			cfg := h.shardConfig(set.ID)
+		for _, set := range h.Client.Map().Bucket(1, h.touched.T).Sets {
+			cfg := h.ShardConfig(set.ID)
 			f, err := cfg.Disk.Open(filepath.Join(cfg.Dir, tsdbshard.SealedFileName(set.Sealed.File)))
 			require.NoError(t, err)
 			t.Cleanup(func() { f.Close() })
@@ -211,7 +212,7 @@ func (h *histogramHistory) cool(t *testing.T) {
 			cold, err := tsdbshard.OpenRemote(cfg, set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
 			require.NoError(t, err)
 			t.Cleanup(func() { cold.Close() })
-			h.home(set).Add(replicas.NewSealed(set.ID, cold))
+			h.Home(set).Add(replicas.NewSealed(set.ID, cold))
 		}
 	})
 }
@@ -221,8 +222,8 @@ const histogramCauses = `(histogram_(count|sum|avg)|absent|timestamp)\(((sum|avg
 
 func (h *histogramHistory) histogramQuery() query {
 	rng := h.rng
-	q := query{step: pick(rng, 30_000, 123_456, hour/4, hour), end: h.start + rng.Int64N(3*hour+hour/2)}
-	unit := pick(rng, 1, 6000, hour) // so that windows end at samples and at buckets
+	q := query{step: pick(rng, 30_000, 123_456, Hour/4, Hour), end: h.start + rng.Int64N(3*Hour+Hour/2)}
+	unit := pick(rng, 1, 6000, Hour) // so that windows end at samples and at buckets
 	q.end = (q.end + unit - 1) / unit * unit
 	q.start = q.end - q.step*pick(rng, 0, rng.Int64N(6))
 	name := pick(rng, histogramMetrics...)

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/retry"
 	"github.com/quorate/quorate/internal/testing/suitestore"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
@@ -23,7 +24,7 @@ import (
 // history does at random what happens to samples: it writes, deletes, corrects, cleans,
 // flushes, seals and merges them. A model gets the same writes and deletions.
 type history struct {
-	*rig
+	*Rig
 	model *suitestore.Model
 	rng   *rand.Rand
 	// start is where the first of three buckets of an hour begins.
@@ -42,12 +43,12 @@ func inHistories(t *testing.T, seed uint64, test func(*testing.T, *history)) {
 	t.Helper()
 	rounds, queries := testsize.Of(4, 48), testsize.Of(4, 12)
 	for round := range rounds {
-		others, hourNow := 2*(round%2), now.Truncate(time.Hour)
+		others, hourNow := 2*(round%2), Now.Truncate(time.Hour)
 		if round%4 >= 2 {
 			hourNow = time.Unix(0, 0).UTC()
 		}
 		t.Run(fmt.Sprintf("round %d, %d other nodes, in %d", round, others, hourNow.Year()), func(t *testing.T) {
-			h := newHistory(t, newRigOf(t, others), rand.New(rand.NewPCG(testsize.Seed(t, seed), uint64(round))), hourNow.UnixMilli())
+			h := newHistory(t, NewRigOf(t, others), rand.New(rand.NewPCG(testsize.Seed(t, seed), uint64(round))), hourNow.UnixMilli())
 			h.queries = queries
 			test(t, h)
 		})
@@ -55,16 +56,16 @@ func inHistories(t *testing.T, seed uint64, test func(*testing.T, *history)) {
 }
 
 // newHistory begins a history two hours before a full hour: the current one, or 0.
-func newHistory(t *testing.T, r *rig, rng *rand.Rand, fullHour int64) *history {
+func newHistory(t *testing.T, r *Rig, rng *rand.Rand, fullHour int64) *history {
 	t.Helper()
-	h := &history{rig: r, model: suitestore.NewModel(), rng: rng, start: fullHour - 2*hour}
-	h.coming = randomSamples(rng, h.start, fullHour+hour/2)
+	h := &history{Rig: r, model: suitestore.NewModel(), rng: rng, start: fullHour - 2*Hour}
+	h.coming = randomSamples(rng, h.start, fullHour+Hour/2)
 	if fullHour == 0 {
-		r.planAround1970(t)
+		planAround1970(t, r)
 	}
-	for _, home := range r.homes {
-		home.compact = func(ctx context.Context, set quorate.ReplicaSetID) error {
-			replica, err := home.replicas.Get(set)
+	for _, home := range r.Homes {
+		home.Compact = func(ctx context.Context, set quorate.ReplicaSetID) error {
+			replica, err := home.Replicas.Get(set)
 			if err != nil {
 				return err
 			}
@@ -77,7 +78,7 @@ func newHistory(t *testing.T, r *rig, rng *rand.Rand, fullHour int64) *history {
 			})
 		}
 	}
-	r.keep(t)
+	r.Keep(t)
 	return h
 }
 
@@ -107,15 +108,15 @@ func (h *history) change(t *testing.T) {
 // write writes samples. Those that conflict with stored ones are rejected or ignored.
 func (h *history) write(t *testing.T, samples []oneSample) {
 	t.Helper()
-	s := &sent{histograms: make(map[int]*histogram.Histogram)}
+	s := &Sent{Histograms: make(map[int]*histogram.Histogram)}
 	for i, sample := range samples {
-		s.metrics = append(s.metrics, metric{sample.labels, []float{sample.float}})
-		s.histograms[i] = sample.histogram
+		s.Metrics = append(s.Metrics, Metric{sample.labels, []Float{sample.Float}})
+		s.Histograms[i] = sample.histogram
 	}
-	if _, err := h.Append(t.Context(), h.tenant, s.request()); err != nil && quorate.KindOf(err) != quorate.Invalid {
+	if _, err := h.Append(t.Context(), h.Tenant, s.Request()); err != nil && quorate.KindOf(err) != quorate.Invalid {
 		t.Fatal(err)
 	}
-	if _, err := h.model.Append(t.Context(), h.tenant, s.request()); err != nil {
+	if _, err := h.model.Append(t.Context(), h.Tenant, s.Request()); err != nil {
 		t.Fatal(err)
 	}
 	h.written, h.touched = append(h.written, samples...), pick(h.rng, samples...)
@@ -123,8 +124,8 @@ func (h *history) write(t *testing.T, samples []oneSample) {
 
 func (h *history) delete(t *testing.T, mint, maxt int64, matchers ...*labels.Matcher) {
 	t.Helper()
-	h.mustDelete(t, mint, maxt, matchers...)
-	h.model.Delete(h.tenant, mint, maxt, matchers...)
+	h.MustDelete(t, mint, maxt, matchers...)
+	h.model.Delete(h.Tenant, mint, maxt, matchers...)
 }
 
 // matcher returns a matcher for a label of the touched series.
@@ -135,12 +136,12 @@ func (h *history) matcher(name string) *labels.Matcher {
 // deleteSome deletes a time range of the touched series and of some others.
 func (h *history) deleteSome(t *testing.T) {
 	t.Helper()
-	from := h.touched.t
+	from := h.touched.T
 	if h.rng.IntN(10) == 0 {
 		h.delete(t, pick(h.rng, math.MinInt64, from), pick(h.rng, math.MaxInt64, from), h.matcher("inst"))
 		return
 	}
-	h.delete(t, from, from+h.rng.Int64N(hour/10), h.matcher(pick(h.rng, "__name__", "job", "inst")))
+	h.delete(t, from, from+h.rng.Int64N(Hour/10), h.matcher(pick(h.rng, "__name__", "job", "inst")))
 }
 
 // deleteRestart deletes the sample with which a histogram began again. The next one is
@@ -156,15 +157,15 @@ func (h *history) deleteRestart(t *testing.T) {
 		h.sealBucket(t)
 	}
 	h.touched = restart
-	h.delete(t, restart.t, restart.t, h.matcher("__name__"), h.matcher("inst"))
+	h.delete(t, restart.T, restart.T, h.matcher("__name__"), h.matcher("inst"))
 }
 
 // correct replaces the touched sample, as an operator does with a wrong one.
 func (h *history) correct(t *testing.T) {
 	t.Helper()
 	right := h.touched
-	right.v++
-	h.delete(t, right.t, right.t, h.matcher("__name__"), h.matcher("inst"))
+	right.V++
+	h.delete(t, right.T, right.T, h.matcher("__name__"), h.matcher("inst"))
 	if h.rng.IntN(3) > 0 {
 		h.clean(t)
 	}
@@ -178,15 +179,15 @@ func (h *history) writeLate(t *testing.T) {
 	late := make([]oneSample, 1+h.rng.IntN(50))
 	for i := range late {
 		late[i] = pick(h.rng, h.written...)
-		late[i].t = max(late[i].t-pick[int64](h.rng, 0, 1, 20_000), h.start)
-		late[i].v++
+		late[i].T = max(late[i].T-pick[int64](h.rng, 0, 1, 20_000), h.start)
+		late[i].V++
 	}
 	h.write(t, late)
 }
 
 func (h *history) clean(t *testing.T) {
 	t.Helper()
-	if err := h.CleanTombstones(t.Context(), h.tenant); err != nil {
+	if err := h.CleanTombstones(t.Context(), h.Tenant); err != nil {
 		t.Fatal(err)
 	}
 	h.awaitKeeper(t)
@@ -195,12 +196,12 @@ func (h *history) clean(t *testing.T) {
 // flush flushes the open sets of the touched bucket, which may merge their blocks.
 func (h *history) flush(t *testing.T) {
 	t.Helper()
-	b := h.client.Map().Bucket(1, h.touched.t)
+	b := h.Client.Map().Bucket(1, h.touched.T)
 	for shard, set := range b.Sets {
 		if over := b.Overlays[shard]; over != nil {
 			set = over
 		}
-		if replica, err := h.home(set).Get(set.ID); err == nil && replica.Sealed() == nil {
+		if replica, err := h.Home(set).Get(set.ID); err == nil && replica.Sealed() == nil {
 			if err := replica.Group().Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -212,10 +213,10 @@ func (h *history) flush(t *testing.T) {
 // current bucket cannot be sealed, so an earlier one is.
 func (h *history) sealBucket(t *testing.T) {
 	t.Helper()
-	if h.touched.t >= now.Truncate(time.Hour).UnixMilli() {
-		h.touched.t -= hour
+	if h.touched.T >= Now.Truncate(time.Hour).UnixMilli() {
+		h.touched.T -= Hour
 	}
-	h.seal(t, h.touched.t)
+	h.Seal(t, h.touched.T)
 	h.awaitKeeper(t)
 }
 
@@ -224,8 +225,8 @@ func (h *history) sealBucket(t *testing.T) {
 func (h *history) awaitKeeper(t *testing.T) {
 	t.Helper()
 	testwait.For(t, "the sealed sets to be swapped", func() bool {
-		for _, set := range h.client.Map().Sets() {
-			replica, err := h.home(set).Get(set.ID)
+		for _, set := range h.Client.Map().Sets() {
+			replica, err := h.Home(set).Get(set.ID)
 			if set.Pending || set.Sealing() != nil || set.State == metasvc.ReplicaSetSealed && (err != nil || replica.Sealed() == nil) {
 				return false
 			}

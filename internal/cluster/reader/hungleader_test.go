@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -26,13 +27,13 @@ func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
 	for name, here := range map[string]bool{"by this node": true, "by another": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newReplicatedRig(t)
-				if err := r.writeBy(r.testNode, manySeries(20, r.start)...); err != nil {
+				r := NewReplicatedRig(t)
+				if err := r.WriteBy(r.Node, ManySeries(20, r.Start)...); err != nil {
 					t.Fatal(err)
 				}
-				hung := r.leaderOf(r.sets[0])
+				hung := r.LeaderOf(r.Sets[0])
 				var others []quorate.NodeID
-				for _, node := range r.nodes {
+				for _, node := range r.Nodes {
 					if node != hung {
 						others = append(others, node)
 					}
@@ -43,7 +44,7 @@ func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
 				}
 				var once sync.Once
 				hangs := make(chan struct{})
-				r.network.setHarm(func(ctx context.Context, to quorate.NodeID, method string, n int) error {
+				r.Network.SetHarm(func(ctx context.Context, to quorate.NodeID, method string, n int) error {
 					if to != hung || method != string(nodeproto.MethodSetWrite) || n != 0 {
 						return nil
 					}
@@ -52,15 +53,15 @@ func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
 					return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
 				})
 				done := make(chan error, 1)
-				go func() { done <- r.writeBy(r.homes[writer], manySeries(20, r.start+1)...) }()
+				go func() { done <- r.WriteBy(r.Homes[writer], ManySeries(20, r.Start+1)...) }()
 				<-hangs
-				for _, set := range r.sets {
-					if r.leaderOf(set) != hung {
+				for _, set := range r.Sets {
+					if r.LeaderOf(set) != hung {
 						continue
 					}
-					member, _ := r.client.Map().Set(set).MemberOn(next)
+					member, _ := r.Client.Map().Set(set).MemberOn(next)
 					testwait.Until(t, "the lead to be handed over", func() error {
-						return r.groups[hung][set].TransferLeadership(t.Context(), member.Replica)
+						return r.Groups[hung][set].TransferLeadership(t.Context(), member.Replica)
 					})
 				}
 				begin := time.Now()
@@ -79,31 +80,29 @@ func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
 
 // abandoning are Links that end the requests to a silent node.
 type abandoning struct {
-	allLinks
+	AllLinks
 	abandon context.CancelFunc
 }
 
 func (a abandoning) Abandon(quorate.NodeID) { a.abandon() }
 
 // silence has a node stop as by SIGSTOP, at the first request of a method: it answers nothing, and no connection breaks.
-func (r *replicatedRig) silence(node quorate.NodeID, from string) {
-	connected, abandon := context.WithCancel(r.t.Context())
-	r.t.Cleanup(abandon)
-	r.live.Links = abandoning{abandon: abandon}
-	r.network.setHarm(func(ctx context.Context, to quorate.NodeID, method string, _ int) error {
-		r.network.mu.Lock()
-		p := r.network.ports[node]
-		p.silent = p.silent || to == node && method == from
-		hangs := p.silent && to == node
-		r.network.mu.Unlock()
-		if !hangs {
+func silence(r *ReplicatedRig, node quorate.NodeID, from string) {
+	connected, abandon := context.WithCancel(r.T.Context())
+	r.T.Cleanup(abandon)
+	r.Live.Links = abandoning{abandon: abandon}
+	r.Network.SetHarm(func(ctx context.Context, to quorate.NodeID, method string, _ int) error {
+		if to == node && method == from {
+			r.Network.Silence(node)
+		}
+		if to != node || !r.Network.IsSilent(node) {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
 		case <-connected.Done():
-			return errCut
+			return ErrCut
 		}
 	})
 }
@@ -114,18 +113,18 @@ func TestProtocol27ASilentLeaderCostsANodeWithoutTheSetThreeSecondsAtMost(t *tes
 	for _, method := range []string{string(nodeproto.MethodSetWrite), string(nodeproto.MethodSetPin), string(nodeproto.MethodSetSelect)} {
 		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newReplicatedRig(t)
-				require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start)...))
-				r.silence(r.leaderOf(r.sets[0]), method)
+				r := NewReplicatedRig(t)
+				require.NoError(t, r.WriteBy(r.Node, ManySeries(20, r.Start)...))
+				silence(r, r.LeaderOf(r.Sets[0]), method)
 				began, want := time.Now(), 20
 				if method == string(nodeproto.MethodSetWrite) {
-					require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start+1)...))
+					require.NoError(t, r.WriteBy(r.Node, ManySeries(20, r.Start+1)...))
 					want = 40
 				}
-				n, _, err := r.countBy(r.testNode, quorate.ConsistencyDefault)
+				n, _, err := r.CountBy(r.Node, quorate.ConsistencyDefault)
 				if method == string(nodeproto.MethodSetSelect) { // promql evaluates such a query again
 					require.True(t, queryctx.IsLostView(err), "%v", err)
-					n, _, err = r.countBy(r.testNode, quorate.ConsistencyDefault)
+					n, _, err = r.CountBy(r.Node, quorate.ConsistencyDefault)
 				}
 				require.NoError(t, err)
 				require.Equal(t, want, n)
@@ -139,23 +138,23 @@ func TestProtocol27ASilentLeaderCostsANodeWithoutTheSetThreeSecondsAtMost(t *tes
 func TestABusyNodeKeepsItsViewsWhenAnotherTakesOver(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newReplicatedRig(t)
-		require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start)...))
-		r.live.Links = abandoning{abandon: func() { t.Error("a node that answers was abandoned") }}
-		q, err := r.Querier(t.Context(), r.tenant, r.start, r.start+hour-1)
+		r := NewReplicatedRig(t)
+		require.NoError(t, r.WriteBy(r.Node, ManySeries(20, r.Start)...))
+		r.Live.Links = abandoning{abandon: func() { t.Error("a node that answers was abandoned") }}
+		q, err := r.Querier(t.Context(), r.Tenant, r.Start, r.Start+Hour-1)
 		require.NoError(t, err)
 		defer q.Close()
-		busy := r.leaderOf(r.sets[0])
-		r.network.setHarm(func(ctx context.Context, to quorate.NodeID, _ string, n int) error {
+		busy := r.LeaderOf(r.Sets[0])
+		r.Network.SetHarm(func(ctx context.Context, to quorate.NodeID, _ string, n int) error {
 			if to != busy || n != 0 {
 				return nil
 			}
 			return waiting.For(ctx, 750*time.Millisecond) // after a second, it would count as silent
 		})
-		members := r.client.Map().Set(r.sets[0]).Members
+		members := r.Client.Map().Set(r.Sets[0]).Members
 		next := members[slices.IndexFunc(members, func(m metasvc.Member) bool { return m.Node != busy })]
-		testwait.Until(t, "the lead to be handed over", func() error { return r.groups[busy][r.sets[0]].TransferLeadership(t.Context(), next.Replica) })
+		testwait.Until(t, "the lead to be handed over", func() error { return r.Groups[busy][r.Sets[0]].TransferLeadership(t.Context(), next.Replica) })
 		require.NoError(t, waiting.For(t.Context(), 10*time.Second))
-		require.Positive(t, r.network.called(string(nodeproto.MethodSetLeads)))
+		require.Positive(t, r.Network.Called(string(nodeproto.MethodSetLeads)))
 	})
 }

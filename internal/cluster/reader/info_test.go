@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"fmt"
@@ -12,12 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
 // writeTargets writes targets that lack a job, an instance or info series, or whose info series replace
 // each other, with or without a stale marker, or take turns.
-func writeTargets(t *testing.T, r *rig, rng *rand.Rand) {
+func writeTargets(t *testing.T, r *Rig, rng *rand.Rand) {
 	for i := range 12 {
 		target := labels.NewBuilder(labels.EmptyLabels()).Set("job", []string{"shop", "cart", ""}[i%3]).Set("instance", []string{"a", "b", "c", ""}[i/3]).Labels()
 		write := func(from, to int64, name string, pairs ...string) {
@@ -25,14 +26,14 @@ func writeTargets(t *testing.T, r *rig, rng *rand.Rand) {
 			for ; len(pairs) > 0; pairs = pairs[2:] {
 				b.Set(pairs[0], pairs[1])
 			}
-			m := metric{b.Labels(), nil}
+			m := Metric{b.Labels(), nil}
 			for s := from; s < to; s += 60 {
-				m.floats = append(m.floats, float{at(s), float64(s - from)})
+				m.Floats = append(m.Floats, Float{At(s), float64(s - from)})
 			}
 			if rng.IntN(2) == 0 {
-				m.floats[len(m.floats)-1].v = math.Float64frombits(value.StaleNaN)
+				m.Floats[len(m.Floats)-1].V = math.Float64frombits(value.StaleNaN)
 			}
-			r.mustWrite(t, m)
+			r.MustWrite(t, m)
 		}
 		write(-1500, 0, "m_total", "code", "200")
 		write(-900, -300, "m_total", "code", "500", "zone", "own")
@@ -56,7 +57,7 @@ func TestInfoEqualsPrometheusEngine(t *testing.T) {
 	with := newStrictEngine(t, causes{"modifier": "@", "duplicates": "rival"})
 	without := engineOf(t, prometheus.NewRegistry(), true)
 	for range 4 {
-		r := newRigOf(t, 2)
+		r := NewRigOf(t, 2)
 		writeTargets(t, r, rng)
 		for range 250 {
 			of := pick(rng, "m_total", `m_total{job="shop"}`, `m_total{instance="a"} > 300`, "rate(m_total[2m])", "sum by (job) (m_total)", `{instance="b"}`,
@@ -65,7 +66,7 @@ func TestInfoEqualsPrometheusEngine(t *testing.T) {
 			wanted := pick(rng, "", "", `, {zone=~".+"}`, `, {zone=~".*"}`, `, {zone="east", version!="1"}`, `, {__name__=~".+_info"}`,
 				`, {__name__!="target_info"}`, `, {__name__=~".+_info", commit=~".*", zone=~".*"}`, `, {__name__=~"target_info|rival"}`)
 			outer := pick(rng, "%s", "%s", "count by (zone) (%s)", "max_over_time(%s[4m:45s])")
-			q := query{text: fmt.Sprintf(outer, "info("+of+wanted+")"), end: at(-rng.Int64N(900)), step: 25_000}
+			q := query{text: fmt.Sprintf(outer, "info("+of+wanted+")"), end: At(-rng.Int64N(900)), step: 25_000}
 			q.start = q.end - q.step*pick[int64](rng, 0, 5, 40)
 			plain := queryctx.WithoutCache(t.Context())
 			seen.compare(t, q, with.run(plain, t, r, q), q.run(plain, t, r, without))

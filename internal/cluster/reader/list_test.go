@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -16,8 +16,10 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/listing"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
@@ -29,48 +31,48 @@ func TestSeriesAreListedOnce(t *testing.T) {
 		others := 2 * (round % 3 / 2)
 		t.Run(fmt.Sprintf("round %d, %d other nodes", round, others), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(testsize.Seed(t, 7), uint64(round)))
-			r := newRigOf(t, others)
+			r := NewRigOf(t, others)
 			if round >= 5 {
-				r.lists.bytes = 1 // all after the first page is sorted, not remembered
+				r.SetListBytes(1) // all after the first page is sorted, not remembered
 			}
-			h := newHistory(t, r, rng, now.Truncate(time.Hour).UnixMilli())
+			h := newHistory(t, r, rng, Now.Truncate(time.Hour).UnixMilli())
 			h.write(t, h.coming)
 			for range 4 {
 				h.change(t)
 			}
-			selectors := [][]*labels.Matcher{{named("m_total")}}
+			selectors := [][]*labels.Matcher{{Named("m_total")}}
 			if round%2 == 0 {
 				selectors = append(selectors, []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, "job", "1|2")})
 			}
 			for range 20 {
-				start := at(-2*3600 + rng.Int64N(2*3600))
-				end := start + rng.Int64N(hour)
-				got := r.list(t, start, end, selectors)
+				start := At(-2*3600 + rng.Int64N(2*3600))
+				end := start + rng.Int64N(Hour)
+				got := listSeries(t, r, start, end, selectors)
 				if len(slices.Compact(slices.Clone(got))) != len(got) {
 					t.Errorf("series are listed twice: %v", got)
 				}
-				for _, s := range r.seriesWithSamples(t, start, end, selectors) {
+				for _, s := range seriesWithSamples(t, r, start, end, selectors) {
 					if _, ok := slices.BinarySearch(got, s); !ok {
 						t.Errorf("%s is missing from %d to %d", s, start, end)
 					}
 				}
 			}
-			if got, want := r.list(t, at(-8*3600), at(8*3600), selectors), r.seriesWithSamples(t, at(-8*3600), at(8*3600), selectors); !slices.Equal(got, want) {
+			if got, want := listSeries(t, r, At(-8*3600), At(8*3600), selectors), seriesWithSamples(t, r, At(-8*3600), At(8*3600), selectors); !slices.Equal(got, want) {
 				t.Errorf("all are %v, want %v", got, want)
 			}
 		})
 	}
 }
 
-// list returns the JSON of series, sorted.
-func (r *rig) list(t *testing.T, start, end int64, selectors [][]*labels.Matcher) (all []string) {
+// listSeries returns the JSON of series, sorted.
+func listSeries(t *testing.T, r *Rig, start, end int64, selectors [][]*labels.Matcher) (all []string) {
 	t.Helper()
-	q, err := r.Querier(t.Context(), r.tenant, start, end)
+	q, err := r.Querier(t.Context(), r.Tenant, start, end)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
-	_, err = q.(*querier).List(t.Context(), &storage.SelectHints{Start: start, End: end, Func: "series"}, selectors, func(page *listing.Page) error {
+	_, err = q.(*reader.Querier).List(t.Context(), &storage.SelectHints{Start: start, End: end, Func: "series"}, selectors, func(page *listing.Page) error {
 		var objects []json.RawMessage
 		if err := json.Unmarshal([]byte("["+string(page.Text)+"]"), &objects); err != nil || len(objects) != len(page.Ends) {
 			return fmt.Errorf("a page of %d series: %w: %s", len(page.Ends), err, page.Text)
@@ -88,9 +90,9 @@ func (r *rig) list(t *testing.T, start, end int64, selectors [][]*labels.Matcher
 }
 
 // seriesWithSamples returns the same, judged by samples that are read.
-func (r *rig) seriesWithSamples(t *testing.T, start, end int64, selectors [][]*labels.Matcher) []string {
+func seriesWithSamples(t *testing.T, r *Rig, start, end int64, selectors [][]*labels.Matcher) []string {
 	t.Helper()
-	q, err := r.Querier(t.Context(), r.tenant, start, end)
+	q, err := r.Querier(t.Context(), r.Tenant, start, end)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,12 +132,12 @@ func (p withoutList) Stream(ctx context.Context, to quorate.NodeID, method strin
 }
 
 func TestSeriesAreListedFromOlderNodes(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(600, at(-60))...)
-	selectors := [][]*labels.Matcher{{named("m")}}
-	want := r.list(t, at(-120), at(0), selectors)
-	r.live.Peers = withoutList{r.live.Peers}
-	if got := r.list(t, at(-120), at(0), selectors); len(got) != 600 || !slices.Equal(got, want) {
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(600, At(-60))...)
+	selectors := [][]*labels.Matcher{{Named("m")}}
+	want := listSeries(t, r, At(-120), At(0), selectors)
+	r.Live.Peers = withoutList{r.Live.Peers}
+	if got := listSeries(t, r, At(-120), At(0), selectors); len(got) != 600 || !slices.Equal(got, want) {
 		t.Errorf("got %d series, want %d", len(got), len(want))
 	}
 }

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
@@ -36,14 +37,14 @@ func modelLabels(i int) labels.Labels {
 	return labels.FromStrings("__name__", "m", "i", fmt.Sprint(i))
 }
 
-func (m *modelTenant) write(l labels.Labels, f float) {
+func (m *modelTenant) write(l labels.Labels, f Float) {
 	s := m.series[l.String()]
 	if s == nil {
 		s = map[int64]float64{}
 		m.series[l.String()] = s
 	}
-	if _, there := s[f.t]; !there && f.t >= m.oldest {
-		s[f.t] = f.v
+	if _, there := s[f.T]; !there && f.T >= m.oldest {
+		s[f.T] = f.V
 	}
 }
 
@@ -61,7 +62,7 @@ func (m *modelTenant) read(mint, maxt int64) (lines []string) {
 		line := l + ":"
 		for _, t := range slices.Sorted(maps.Keys(m.series[l])) {
 			if mint <= t && t <= maxt {
-				line += fmt.Sprintf(" %d=%v", (t-now.UnixMilli())/1000, m.series[l][t])
+				line += fmt.Sprintf(" %d=%v", (t-Now.UnixMilli())/1000, m.series[l][t])
 			}
 		}
 		if line != l+":" {
@@ -73,8 +74,8 @@ func (m *modelTenant) read(mint, maxt int64) (lines []string) {
 
 // modelRun is a rig and what it should hold.
 type modelRun struct {
-	*rig
-	*keeper
+	*Rig
+	*Keeper
 	rng     *rand.Rand
 	tenants []*modelTenant
 	value   float64 // of the next sample, so that each is told apart
@@ -86,22 +87,22 @@ type modelRun struct {
 func TestTheRouterReadsAsTheModelDoes(t *testing.T) {
 	t.Parallel()
 	for seed := range testsize.Of[uint64](3, 30) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runModel(t, newRig(t), seed) })
-		t.Run(fmt.Sprint("on other nodes, seed ", seed), func(t *testing.T) { runModel(t, newRigOf(t, 2), seed) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runModel(t, NewRig(t), seed) })
+		t.Run(fmt.Sprint("on other nodes, seed ", seed), func(t *testing.T) { runModel(t, NewRigOf(t, 2), seed) })
 	}
 }
 
-func runModel(t *testing.T, r *rig, seed uint64) {
+func runModel(t *testing.T, r *Rig, seed uint64) {
 	t.Helper()
-	k := r.keep(t)
-	second := r.leader.do(t, metasvc.CreateTenant{Name: "other", Policy: 1}).(metasvc.TenantResult).Tenant
-	testwait.For(t, "the tenant", func() bool { _, found := r.client.TenantName(second); return found })
-	if err := r.client.SetTenantRetention(t.Context(), second, 75*time.Minute); err != nil {
+	k := r.Keep(t)
+	second := r.Leader.Do(t, metasvc.CreateTenant{Name: "other", Policy: 1}).(metasvc.TenantResult).Tenant
+	testwait.For(t, "the tenant", func() bool { _, found := r.Client.TenantName(second); return found })
+	if err := r.Client.SetTenantRetention(t.Context(), second, 75*time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	run := &modelRun{rig: r, keeper: k, rng: rand.New(rand.NewPCG(testsize.Seed(t, seed), 1)), tenants: []*modelTenant{
-		{id: r.tenant, oldest: at(-7 * 86400), series: map[string]map[int64]float64{}},
-		{id: second, oldest: at(-75 * 60), series: map[string]map[int64]float64{}},
+	run := &modelRun{Rig: r, Keeper: k, rng: rand.New(rand.NewPCG(testsize.Seed(t, seed), 1)), tenants: []*modelTenant{
+		{id: r.Tenant, oldest: At(-7 * 86400), series: map[string]map[int64]float64{}},
+		{id: second, oldest: At(-75 * 60), series: map[string]map[int64]float64{}},
 	}}
 	for range 120 {
 		run.step(t)
@@ -112,7 +113,7 @@ func runModel(t *testing.T, r *rig, seed uint64) {
 func (r *modelRun) step(t *testing.T) {
 	t.Helper()
 	tenant := r.tenants[r.rng.IntN(len(r.tenants))]
-	r.testNode.now = func() time.Time { return now }
+	r.Node.Now = func() time.Time { return Now }
 	switch n := r.rng.IntN(20); {
 	case n < 12:
 		r.randomWrite(t, tenant)
@@ -120,8 +121,8 @@ func (r *modelRun) step(t *testing.T) {
 		r.randomDelete(t, tenant)
 	case n < 18: // goes on while the next steps are done
 		r.note("seal of a bucket")
-		bucket := []int64{at(-7200), at(-3600)}[r.rng.IntN(2)]
-		if m := r.client.Map().Bucket(1, bucket); m != nil {
+		bucket := []int64{At(-7200), At(-3600)}[r.rng.IntN(2)]
+		if m := r.Client.Map().Bucket(1, bucket); m != nil {
 			r.askForOpenSets(t, m)
 		}
 	case n < 19:
@@ -131,7 +132,7 @@ func (r *modelRun) step(t *testing.T) {
 		}
 	default:
 		r.note("flushes")
-		for _, replica := range r.allReplicas() {
+		for _, replica := range r.AllReplicas() {
 			if g := replica.Group(); g != nil {
 				// One that is swapped for its file just now is flushed no more.
 				_ = g.Flush(t.Context())
@@ -152,7 +153,7 @@ func (r *modelRun) askForOpenSets(t *testing.T, b *metasvc.Bucket) (open []quora
 			open = append(open, set.ID)
 		}
 	}
-	if err := r.client.RequestSeal(t.Context(), open); err != nil {
+	if err := r.Client.RequestSeal(t.Context(), open); err != nil {
 		t.Fatalf("%v\n%q", err, r.history)
 	}
 	return open
@@ -160,30 +161,30 @@ func (r *modelRun) askForOpenSets(t *testing.T, b *metasvc.Bucket) (open []quora
 
 func (r *modelRun) randomTime() int64 {
 	if r.rng.IntN(3) == 0 {
-		return at(-r.rng.Int64N(1800)) // of the current bucket
+		return At(-r.rng.Int64N(1800)) // of the current bucket
 	}
-	return at(-r.rng.Int64N(900) * 10) // of any
+	return At(-r.rng.Int64N(900) * 10) // of any
 }
 
 func (r *modelRun) randomWrite(t *testing.T, tenant *modelTenant) {
 	t.Helper()
-	s := &sent{}
+	s := &Sent{}
 	for range 1 + r.rng.IntN(3) {
-		m := metric{labels: modelLabels(r.rng.IntN(modelSeries))}
+		m := Metric{Labels: modelLabels(r.rng.IntN(modelSeries))}
 		for range 1 + r.rng.IntN(4) {
 			r.value++
-			m.floats = append(m.floats, float{r.randomTime(), r.value})
+			m.Floats = append(m.Floats, Float{r.randomTime(), r.value})
 		}
-		s.metrics = append(s.metrics, m)
+		s.Metrics = append(s.Metrics, m)
 	}
-	r.note("write of tenant %v: %v", tenant.id, s.metrics)
+	r.note("write of tenant %v: %v", tenant.id, s.Metrics)
 	// Rows that were refused are those that the model passes over as well.
-	if _, err := r.Append(t.Context(), tenant.id, s.request()); err != nil && quorate.KindOf(err) != quorate.Invalid {
+	if _, err := r.Append(t.Context(), tenant.id, s.Request()); err != nil && quorate.KindOf(err) != quorate.Invalid {
 		t.Fatalf("%v\n%q", err, r.history)
 	}
-	for _, m := range s.metrics {
-		for _, f := range m.floats {
-			tenant.write(m.labels, f)
+	for _, m := range s.Metrics {
+		for _, f := range m.Floats {
+			tenant.write(m.Labels, f)
 		}
 	}
 }
@@ -193,7 +194,7 @@ func (r *modelRun) randomDelete(t *testing.T, tenant *modelTenant) {
 	mint := r.randomTime()
 	maxt := mint + r.rng.Int64N(2400_000)
 	matcher := labels.MustNewMatcher(labels.MatchRegexp, "i", fmt.Sprintf("%d|%d", r.rng.IntN(modelSeries), r.rng.IntN(modelSeries)))
-	r.note("deletion of tenant %v: [%d, %d] of %v", tenant.id, (mint-now.UnixMilli())/1000, (maxt-now.UnixMilli())/1000, matcher)
+	r.note("deletion of tenant %v: [%d, %d] of %v", tenant.id, (mint-Now.UnixMilli())/1000, (maxt-Now.UnixMilli())/1000, matcher)
 	if err := r.DeleteSeries(t.Context(), tenant.id, mint, maxt, matcher); err != nil {
 		t.Fatalf("%v\n%q", err, r.history)
 	}
@@ -204,7 +205,7 @@ func (r *modelRun) randomDelete(t *testing.T, tenant *modelTenant) {
 func (r *modelRun) compare(t *testing.T) {
 	t.Helper()
 	for _, tenant := range r.tenants {
-		mint, maxt := at(-9000), at(0)
+		mint, maxt := At(-9000), At(0)
 		if r.rng.IntN(2) == 0 {
 			mint = r.randomTime()
 			maxt = mint + r.rng.Int64N(3600_000)
@@ -218,12 +219,12 @@ func (r *modelRun) compare(t *testing.T) {
 				t.Fatalf("%v\n%q", err, r.history)
 			}
 			// Of a chunk that reaches into the range, no sample need lie in it.
-			got := slices.DeleteFunc(linesOf(t, set), func(line string) bool { return strings.HasSuffix(line, ":") })
+			got := slices.DeleteFunc(LinesOf(t, set), func(line string) bool { return strings.HasSuffix(line, ":") })
 			if err := done(); err != nil {
 				t.Fatal(err)
 			}
 			if !slices.Equal(got, want) {
-				t.Fatalf("%s of tenant %v in [%d, %d] are\n%q\nwant\n%q\nand now\n%q\nafter\n%q", way, tenant.id, (mint-now.UnixMilli())/1000, (maxt-now.UnixMilli())/1000,
+				t.Fatalf("%s of tenant %v in [%d, %d] are\n%q\nwant\n%q\nand now\n%q\nafter\n%q", way, tenant.id, (mint-Now.UnixMilli())/1000, (maxt-Now.UnixMilli())/1000,
 					got, want, r.readAs(t, tenant.id), r.history)
 			}
 		}
@@ -232,11 +233,11 @@ func (r *modelRun) compare(t *testing.T) {
 
 func (r *modelRun) readAs(t testing.TB, tenant quorate.TenantID) []string {
 	t.Helper()
-	set, done, err := r.samples(t.Context(), tenant, at(-9000), at(0))
+	set, done, err := r.samples(t.Context(), tenant, At(-9000), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := linesOf(t, set)
+	lines := LinesOf(t, set)
 	if err := done(); err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +249,7 @@ func (r *modelRun) samples(ctx context.Context, tenant quorate.TenantID, mint, m
 	if err != nil {
 		return nil, nil, err
 	}
-	return q.Select(ctx, true, nil, named("m")), q.Close, nil
+	return q.Select(ctx, true, nil, Named("m")), q.Close, nil
 }
 
 func (r *modelRun) chunks(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.SeriesSet, func() error, error) {
@@ -256,14 +257,14 @@ func (r *modelRun) chunks(ctx context.Context, tenant quorate.TenantID, mint, ma
 	if err != nil {
 		return nil, nil, err
 	}
-	return storage.NewSeriesSetFromChunkSeriesSet(q.Select(ctx, true, nil, named("m"))), q.Close, nil
+	return storage.NewSeriesSetFromChunkSeriesSet(q.Select(ctx, true, nil, Named("m"))), q.Close, nil
 }
 
 // Writers, a deleter and readers at once, while buckets are sealed over and
 // over: nothing acknowledged is ever missing, and nothing deleted ever shows.
 func TestNothingIsLostWhileSetsAreReplaced(t *testing.T) {
-	r := newRig(t)
-	r.keep(t)
+	r := NewRig(t)
+	r.Keep(t)
 	ctx, stop := context.WithCancel(t.Context())
 	var acknowledged atomic.Int64
 	// Each worker owns a series and calls its step with rising numbers.
@@ -277,7 +278,7 @@ func TestNothingIsLostWhileSetsAreReplaced(t *testing.T) {
 					return err
 				}
 				acknowledged.Add(1)
-				got, err := r.count(t.Context(), l)
+				got, err := countSamples(t.Context(), r, l)
 				if err != nil {
 					return err
 				}
@@ -289,7 +290,7 @@ func TestNothingIsLostWhileSetsAreReplaced(t *testing.T) {
 		})
 	}
 	write := func(l labels.Labels, n int64) (int, error) {
-		_, err := r.Append(t.Context(), r.tenant, (&sent{metrics: []metric{{l, []float{{at(-3600) + n, float64(n)}}}}}).request())
+		_, err := r.Append(t.Context(), r.Tenant, (&Sent{Metrics: []Metric{{l, []Float{{At(-3600) + n, float64(n)}}}}}).Request())
 		return int(n + 1), err
 	}
 	for series := range 3 {
@@ -299,15 +300,15 @@ func TestNothingIsLostWhileSetsAreReplaced(t *testing.T) {
 		if _, err := write(l, n); err != nil {
 			return 0, err
 		}
-		return 0, r.DeleteSeries(t.Context(), r.tenant, at(-7200), at(0), labels.MustNewMatcher(labels.MatchEqual, "i", "99"))
+		return 0, r.DeleteSeries(t.Context(), r.Tenant, At(-7200), At(0), labels.MustNewMatcher(labels.MatchEqual, "i", "99"))
 	})
 	for sealed := 0; sealed < 16; {
 		seen := acknowledged.Load()
 		testwait.For(t, "10 more steps", func() bool { return acknowledged.Load() > seen+10 })
-		asked := (&modelRun{rig: r}).askForOpenSets(t, r.client.Map().Bucket(1, at(-3600)))
+		asked := (&modelRun{Rig: r}).askForOpenSets(t, r.Client.Map().Bucket(1, At(-3600)))
 		testwait.For(t, "the sets to be sealed", func() bool {
 			return !slices.ContainsFunc(asked, func(id quorate.ReplicaSetID) bool {
-				set := r.client.Map().Set(id)
+				set := r.Client.Map().Set(id)
 				return set != nil && set.State == metasvc.ReplicaSetOpen
 			})
 		})
@@ -319,9 +320,9 @@ func TestNothingIsLostWhileSetsAreReplaced(t *testing.T) {
 	}
 }
 
-// count returns how many samples a series has.
-func (r *rig) count(ctx context.Context, l labels.Labels) (n int, err error) {
-	q, err := r.Querier(ctx, r.tenant, at(-7200), at(0))
+// countSamples returns how many samples a series has.
+func countSamples(ctx context.Context, r *Rig, l labels.Labels) (n int, err error) {
+	q, err := r.Querier(ctx, r.Tenant, At(-7200), At(0))
 	if err != nil {
 		return 0, err
 	}

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate/internal/testing/testpromql"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 // churningPods returns the samples of a small cluster in order of time. Its pods live for about half an
@@ -18,13 +19,13 @@ import (
 func churningPods(rng *rand.Rand, start, end int64) (all []oneSample) {
 	for slot := range 6 {
 		for from, generation := start, 0; from < end; generation++ {
-			to := min(from+hour/10+rng.Int64N(hour), end)
+			to := min(from+Hour/10+rng.Int64N(Hour), end)
 			pod := labels.FromStrings("ns", fmt.Sprint("n", slot/2), "pod", fmt.Sprint("p", slot, ".", generation*(slot%3)))
 			all = append(all, podSamples(rng, pod, fmt.Sprint("node", generation%3), from, to)...)
-			from = to + pick[int64](rng, 60_000, hour/6)
+			from = to + pick[int64](rng, 60_000, Hour/6)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b oneSample) int { return cmp.Compare(a.t, b.t) })
+	slices.SortStableFunc(all, func(a, b oneSample) int { return cmp.Compare(a.T, b.T) })
 	return all
 }
 
@@ -35,7 +36,7 @@ func podSamples(rng *rand.Rand, pod labels.Labels, node string, from, to int64) 
 			if v = next(v); at+60_000 >= to && rng.IntN(3) > 0 {
 				v = math.Float64frombits(value.StaleNaN)
 			}
-			all = append(all, oneSample{float: float{at + rng.Int64N(jitter+1), v}, labels: ls})
+			all = append(all, oneSample{Float: Float{at + rng.Int64N(jitter+1), v}, labels: ls})
 		}
 	}
 	for _, container := range []string{"app", "proxy"}[:1+rng.IntN(2)] {
@@ -58,7 +59,7 @@ func podSamples(rng *rand.Rand, pod labels.Labels, node string, from, to int64) 
 
 // nestedQuery returns a query that ends within two hours of a time.
 func nestedQuery(rng *rand.Rand, after int64) query {
-	q := query{step: pick[int64](rng, 60_000, 60_000, 25_000, 300_000), end: (after + rng.Int64N(2*hour)) / 500 * 500}
+	q := query{step: pick[int64](rng, 60_000, 60_000, 25_000, 300_000), end: (after + rng.Int64N(2*Hour)) / 500 * 500}
 	q.start = q.end - q.step*pick(rng, 0, rng.Int64N(12), rng.Int64N(40))
 	g := testpromql.Expressions{Rand: rng, At: q.end/1000 - 200}
 	if q.text = g.Vector(1 + rng.IntN(4)); rng.IntN(30) == 0 {

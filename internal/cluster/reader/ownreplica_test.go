@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -18,27 +18,28 @@ import (
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
 // writtenRig returns a rig whose sets have 20 samples, and a node that does not lead the first set.
-func writtenRig(t *testing.T) (r *replicatedRig, follower *testNode) {
+func writtenRig(t *testing.T) (r *ReplicatedRig, follower *Node) {
 	t.Helper()
-	r = newReplicatedRig(t)
-	require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start)...))
+	r = NewReplicatedRig(t)
+	require.NoError(t, r.WriteBy(r.Node, ManySeries(20, r.Start)...))
 	require.NoError(t, waiting.For(t.Context(), 2*time.Second))
-	return r, r.homes[r.nodes[(slices.Index(r.nodes, r.leaderOf(r.sets[0]))+1)%len(r.nodes)]]
+	return r, r.Homes[r.Nodes[(slices.Index(r.Nodes, r.LeaderOf(r.Sets[0]))+1)%len(r.Nodes)]]
 }
 
 // readsElsewhere reads all samples, and reports whether that pinned a view on another node.
-func (r *replicatedRig) readsElsewhere(by *testNode, c quorate.Consistency, want int) bool {
-	r.t.Helper()
-	before := r.network.called(string(nodeproto.MethodSetPin))
-	n, warnings, err := r.countBy(by, c)
-	require.NoError(r.t, err)
-	require.Equal(r.t, want, n)
-	require.Equal(r.t, "[]", warnings)
-	return r.network.called(string(nodeproto.MethodSetPin)) > before
+func readsElsewhere(r *ReplicatedRig, by *Node, c quorate.Consistency, want int) bool {
+	r.T.Helper()
+	before := r.Network.Called(string(nodeproto.MethodSetPin))
+	n, warnings, err := r.CountBy(by, c)
+	require.NoError(r.T, err)
+	require.Equal(r.T, want, n)
+	require.Equal(r.T, "[]", warnings)
+	return r.Network.Called(string(nodeproto.MethodSetPin)) > before
 }
 
 func TestProtocol24EveryMemberReadsItsOwnReplicas(t *testing.T) {
@@ -47,47 +48,47 @@ func TestProtocol24EveryMemberReadsItsOwnReplicas(t *testing.T) {
 		r, _ := writtenRig(t)
 		samples := 20
 		for _, c := range []quorate.Consistency{quorate.ConsistencyDefault, quorate.ConsistencyStrong} {
-			for _, node := range r.nodes {
-				require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start+int64(samples))...))
+			for _, node := range r.Nodes {
+				require.NoError(t, r.WriteBy(r.Node, ManySeries(20, r.Start+int64(samples))...))
 				samples += 20
-				require.False(t, r.readsElsewhere(r.homes[node], c, samples))
+				require.False(t, readsElsewhere(r, r.Homes[node], c, samples))
 			}
 		}
-		require.NoError(t, r.DeleteSeries(t.Context(), r.tenant, r.start, r.start, named("m")))
-		for _, node := range r.nodes {
-			require.False(t, r.readsElsewhere(r.homes[node], quorate.ConsistencyDefault, samples-20))
+		require.NoError(t, r.DeleteSeries(t.Context(), r.Tenant, r.Start, r.Start, Named("m")))
+		for _, node := range r.Nodes {
+			require.False(t, readsElsewhere(r, r.Homes[node], quorate.ConsistencyDefault, samples-20))
 		}
-		require.True(t, r.readsElsewhere(r.testNode, quorate.ConsistencyDefault, samples-20), "it has no replica")
+		require.True(t, readsElsewhere(r, r.Node, quorate.ConsistencyDefault, samples-20), "it has no replica")
 	})
 }
 
 func TestAFollowerLeavesItsSetToTheLeader(t *testing.T) {
 	t.Parallel()
-	for name, harm := range map[string]func(*replicatedRig, *testNode){
-		"if it is doubted": func(r *replicatedRig, n *testNode) {
-			replica, err := n.replicas.Get(r.sets[0])
-			require.NoError(r.t, err)
+	for name, harm := range map[string]func(*ReplicatedRig, *Node){
+		"if it is doubted": func(r *ReplicatedRig, n *Node) {
+			replica, err := n.Replicas.Get(r.Sets[0])
+			require.NoError(r.T, err)
 			replica.DoubtBy(func() bool { return true })
 		},
-		"if its node is impaired": func(_ *replicatedRig, n *testNode) {
-			n.router = router.New(router.Config{
-				Meta: &n.live, Replicas: n.replicas, Self: n.router.Self(), Peers: &n.live, Now: n.clock,
+		"if its node is impaired": func(_ *ReplicatedRig, n *Node) {
+			n.SetRouter(router.New(router.Config{
+				Meta: &n.Live, Replicas: n.Replicas, Self: n.Router.Self(), Peers: &n.Live, Now: n.Clock,
 				Fitness: func(quorate.NodeID) fitness.Level { return fitness.Impaired },
-			})
+			}))
 		},
-		"if its leader did not answer": func(r *replicatedRig, n *testNode) {
-			require.Error(r.t, n.router.NoAnswer(r.t.Context(), r.leaderOf(r.sets[0]), context.DeadlineExceeded))
+		"if its leader did not answer": func(r *ReplicatedRig, n *Node) {
+			require.Error(r.T, n.Router.NoAnswer(r.T.Context(), r.LeaderOf(r.Sets[0]), context.DeadlineExceeded))
 		},
-		"if it has stopped": func(r *replicatedRig, n *testNode) {
-			require.NoError(r.t, r.groups[n.router.Self()][r.sets[0]].Close())
+		"if it has stopped": func(r *ReplicatedRig, n *Node) {
+			require.NoError(r.T, r.Groups[n.Router.Self()][r.Sets[0]].Close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, follower := writtenRig(t)
 				harm(r, follower)
-				require.NoError(t, r.writeBy(r.testNode, manySeries(20, r.start+1)...))
-				require.True(t, r.readsElsewhere(follower, quorate.ConsistencyDefault, 40))
+				require.NoError(t, r.WriteBy(r.Node, ManySeries(20, r.Start+1)...))
+				require.True(t, readsElsewhere(r, follower, quorate.ConsistencyDefault, 40))
 			})
 		})
 	}
@@ -97,12 +98,12 @@ func TestSizesAreThoseOfTheLeaders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, follower := writtenRig(t)
-		follower.now = func() time.Time { return time.UnixMilli(r.start) }
-		before := r.network.called(string(nodeproto.MethodSetStats))
-		stats, _, err := follower.Stats(t.Context(), r.tenant, "__name__", 10)
+		follower.Now = func() time.Time { return time.UnixMilli(r.Start) }
+		before := r.Network.Called(string(nodeproto.MethodSetStats))
+		stats, _, err := follower.Stats(t.Context(), r.Tenant, "__name__", 10)
 		require.NoError(t, err)
 		require.EqualValues(t, 20, stats.NumSeries)
-		require.Greater(t, r.network.called(string(nodeproto.MethodSetStats)), before)
+		require.Greater(t, r.Network.Called(string(nodeproto.MethodSetStats)), before)
 	})
 }
 
@@ -122,25 +123,25 @@ func TestProtocol24AViewIsOfTheTermOfItsConfirmation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, follower := writtenRig(t)
-		self, own := follower.router.Self(), make([]*replicas.Replica, len(r.sets))
-		for i, set := range r.sets {
+		self, own := follower.Router.Self(), make([]*replicas.Replica, len(r.Sets))
+		for i, set := range r.Sets {
 			var err error
-			own[i], err = follower.replicas.Get(set)
+			own[i], err = follower.Replicas.Get(set)
 			require.NoError(t, err)
 		}
 		view := replicas.PinOwn(t.Context(), own[:1])[0]
 		require.NotNil(t, view)
 		view.Close()
-		for _, node := range r.nodes {
+		for _, node := range r.Nodes {
 			if node != self {
-				require.NoError(t, r.groups[node][r.sets[1]].Close())
+				require.NoError(t, r.Groups[node][r.Sets[1]].Close())
 			}
 		}
 		views := replicas.PinOwn(stalling{t.Context(), sync.OnceFunc(func() {
-			require.NoError(t, r.groups[r.leaderOf(r.sets[0])][r.sets[0]].TransferLeadership(t.Context(), own[0].ID()))
-			testwait.For(t, "the next term", func() bool { return r.leaderOf(r.sets[0]) == self })
+			require.NoError(t, r.Groups[r.LeaderOf(r.Sets[0])][r.Sets[0]].TransferLeadership(t.Context(), own[0].ID()))
+			testwait.For(t, "the next term", func() bool { return r.LeaderOf(r.Sets[0]) == self })
 		})}, own)
-		require.Equal(t, self, r.leaderOf(r.sets[0]), "the read has not stalled; the test shows nothing")
+		require.Equal(t, self, r.LeaderOf(r.Sets[0]), "the read has not stalled; the test shows nothing")
 		require.Equal(t, []replicas.View{nil, nil}, views)
 	})
 }
@@ -149,13 +150,13 @@ func TestAnAttemptThatFindsDamageAtAFollowerHasLostItsView(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, follower := writtenRig(t)
-		replica, err := follower.replicas.Get(r.sets[0])
+		replica, err := follower.Replicas.Get(r.Sets[0])
 		require.NoError(t, err)
 		doubted := false
 		replica.DoubtBy(func() bool { return doubted })
 		isLost := func(findsDamage bool) bool {
 			return queryctx.IsLostView(queryctx.Attempt(t.Context(), func(ctx context.Context) error {
-				q, err := follower.Querier(ctx, r.tenant, r.start, r.start+hour-1)
+				q, err := follower.Querier(ctx, r.Tenant, r.Start, r.Start+Hour-1)
 				require.NoError(t, err)
 				doubted = findsDamage
 				return errors.Join(errors.New("a failed read"), q.Close())

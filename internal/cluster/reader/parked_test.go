@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -27,20 +28,20 @@ func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
 	}{
 		"a Prometheus":                  {false, -10, 0, false},
 		"a Prometheus that lags behind": {false, -600, 0, true},
-		"a part of a large request":     {false, -600, at(-10), false},
+		"a part of a large request":     {false, -600, At(-10), false},
 		"an import":                     {true, -10, 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, func(c *metasvc.ClientConfig) { c.MaxOverlays, c.RoomTimeout = 1, time.Millisecond })
-			r.keep(t)
-			var both []metric // series of both shards
+			r := NewRig(t, func(c *metasvc.ClientConfig) { c.MaxOverlays, c.RoomTimeout = 1, time.Millisecond })
+			r.Keep(t)
+			var both []Metric // series of both shards
 			for i := range 20 {
-				both = append(both, metric{labels.FromStrings("__name__", "m", "i", fmt.Sprintf("%02d", i)), []float{{at(-3600), 1}, {at(c.newest), 2}}})
+				both = append(both, Metric{labels.FromStrings("__name__", "m", "i", fmt.Sprintf("%02d", i)), []Float{{At(-3600), 1}, {At(c.newest), 2}}})
 			}
-			r.seal(t, at(-3600))
-			in := (&sent{metrics: both}).request()
+			r.Seal(t, At(-3600))
+			in := (&Sent{Metrics: both}).Request()
 			in.Backfill, in.Newest = c.backfill, c.elsewhere
-			result, err := r.Append(t.Context(), r.tenant, in)
+			result, err := r.Append(t.Context(), r.Tenant, in)
 			late := result.Floats - len(both)
 			if late <= 0 || late >= len(both) {
 				t.Errorf("%d rows are stored; want the %d current ones and the late ones of one shard", result.Floats, len(both))
@@ -53,7 +54,7 @@ func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
 			} else if quorate.KindOf(err) != quorate.Invalid || result.Refused != len(both)-late || !strings.Contains(err.Error(), "1 overlays are open already") || !strings.Contains(err.Error(), "quorate import") {
 				t.Errorf("got %+v, %v; want the late rows of the other shard refused, with the way to send them", result, err)
 			}
-			if got := len(r.read(t, named("m"))); got != len(both) {
+			if got := len(r.Read(t, Named("m"))); got != len(both) {
 				t.Errorf("%d series are read, want %d", got, len(both))
 			}
 		})
@@ -62,7 +63,7 @@ func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
 
 // countingMeta counts the buckets that it is asked for, and makes none.
 type countingMeta struct {
-	fullMeta
+	Meta
 	asked atomic.Int32
 }
 
@@ -72,23 +73,23 @@ func (m *countingMeta) EnsureBucket(context.Context, quorate.PolicyID, int64) (*
 }
 
 func TestAnExemplarOpensNoBucket(t *testing.T) {
-	r := newRig(t)
-	r.keep(t)
-	meta := &countingMeta{fullMeta: r.live.fullMeta}
-	r.live.fullMeta = meta
-	r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-3600), 1}}})
-	r.seal(t, at(-3600))
-	in := (&sent{metrics: []metric{{labels.FromStrings("__name__", "m"), []float{{at(-10), 2}}}}}).request()
-	in.Exemplars = []wire.RequestExemplar{{Timestamp: at(-24 * 3600)}, {Timestamp: at(-3600)}, {Timestamp: at(-10)}}
+	r := NewRig(t)
+	r.Keep(t)
+	meta := &countingMeta{Meta: r.Live.Meta}
+	r.Live.Meta = meta
+	r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-3600), 1}}})
+	r.Seal(t, At(-3600))
+	in := (&Sent{Metrics: []Metric{{labels.FromStrings("__name__", "m"), []Float{{At(-10), 2}}}}}).Request()
+	in.Exemplars = []wire.RequestExemplar{{Timestamp: At(-24 * 3600)}, {Timestamp: At(-3600)}, {Timestamp: At(-10)}}
 	in.Series[0].ExemplarEnd = 3
-	result, err := r.Append(t.Context(), r.tenant, in)
+	result, err := r.Append(t.Context(), r.Tenant, in)
 	if err != nil || result.Floats != 1 || result.Exemplars != 1 || result.RefusedExemplars != 2 || meta.asked.Load() != 0 {
 		t.Errorf("got %+v, %v, with %d buckets asked for; want the sample and its exemplar stored, the others dropped", result, err, meta.asked.Load())
 	}
-	if n := r.metric(t, "refused_exemplars_total", "no_bucket"); n != 2 {
+	if n := r.MetricValue(t, "refused_exemplars_total", "no_bucket"); n != 2 {
 		t.Errorf("%v exemplars are counted, want 2", n)
 	}
-	if layers := r.client.Map().Bucket(1, at(-3600)).Overlays; layers[0] != nil || layers[1] != nil {
+	if layers := r.Client.Map().Bucket(1, At(-3600)).Overlays; layers[0] != nil || layers[1] != nil {
 		t.Error("an exemplar opened an overlay")
 	}
 }

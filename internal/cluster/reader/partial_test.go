@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -11,34 +11,35 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 func TestAPartialAnswerNamesAllThatItLacks(t *testing.T) {
 	t.Parallel()
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(100, at(-3000))...)
-	r.mustWrite(t, manySeries(100, at(-10))...)
-	all := len(r.read(t, named("m")))
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(100, At(-3000))...)
+	r.MustWrite(t, ManySeries(100, At(-10))...)
+	all := len(r.Read(t, Named("m")))
 	partially := queryctx.Partially(t.Context())
 	for name, end := range map[string]func(node quorate.NodeID){
-		"a node is gone": func(node quorate.NodeID) { r.network.setDown(node, true) },
+		"a node is gone": func(node quorate.NodeID) { r.Network.SetDown(node, true) },
 		"a node answers with an error": func(node quorate.NodeID) {
-			r.network.setHarm(func(_ context.Context, to quorate.NodeID, _ string, _ int) error {
+			r.Network.SetHarm(func(_ context.Context, to quorate.NodeID, _ string, _ int) error {
 				if to == node {
-					return overWire(quorate.Errorf(quorate.Internal, "its disk\nhas faults"))
+					return OverWire(quorate.Errorf(quorate.Internal, "its disk\nhas faults"))
 				}
 				return nil
 			})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			end(r.nodes[1])
-			q, err := r.Querier(partially, r.tenant, at(-3600), at(0))
+			end(r.Nodes[1])
+			q, err := r.Querier(partially, r.Tenant, At(-3600), At(0))
 			if err != nil {
 				t.Fatal(err)
 			}
-			set := q.Select(partially, true, nil, named("m"))
-			got := len(linesOf(t, set))
+			set := q.Select(partially, true, nil, Named("m"))
+			got := len(LinesOf(t, set))
 			requireListed(t, set.Warnings(), 2)
 			if err := q.Close(); err != nil {
 				t.Error(err)
@@ -47,45 +48,45 @@ func TestAPartialAnswerNamesAllThatItLacks(t *testing.T) {
 				t.Errorf("%d of %d series", got, all)
 			}
 			by := engineOf(t, prometheus.NewRegistry(), false)
-			counted := query{text: "count(m)", start: at(0), end: at(0)}.run(partially, t, r, by)
+			counted := query{text: "count(m)", start: At(0), end: At(0)}.run(partially, t, r, by)
 			requireListed(t, counted.Warnings, 1)
 			if values := valuesOf(t, counted.Result); values["{}"] != float64(got) {
 				t.Errorf("counted %v, want %d", values, got)
 			}
-			r.network.setDown(r.nodes[1], false)
-			r.network.setHarm(nil)
+			r.Network.SetDown(r.Nodes[1], false)
+			r.Network.SetHarm(nil)
 		})
 	}
-	r.network.setHarm(func(context.Context, quorate.NodeID, string, int) error {
-		return overWire(quorate.Errorf(quorate.Internal, "no disk"))
+	r.Network.SetHarm(func(context.Context, quorate.NodeID, string, int) error {
+		return OverWire(quorate.Errorf(quorate.Internal, "no disk"))
 	})
-	if _, err := r.Querier(partially, r.tenant, at(-3000), at(0)); err == nil || !strings.Contains(err.Error(), "read shard") {
+	if _, err := r.Querier(partially, r.Tenant, At(-3000), At(0)); err == nil || !strings.Contains(err.Error(), "read shard") {
 		t.Errorf("an answer without anything: %v", err)
 	}
 }
 
 // A node that is away for a moment is asked again, though another stays away for good.
 func TestAPartialAnswerLacksNoMoreThanItMust(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(100, at(-10))...)
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(100, At(-10))...)
 	var asked atomic.Int64
-	r.network.setHarm(func(_ context.Context, to quorate.NodeID, _ string, _ int) error {
+	r.Network.SetHarm(func(_ context.Context, to quorate.NodeID, _ string, _ int) error {
 		switch {
-		case to == r.nodes[1]:
-			return overWire(quorate.Errorf(quorate.Internal, "no disk"))
+		case to == r.Nodes[1]:
+			return OverWire(quorate.Errorf(quorate.Internal, "no disk"))
 		case asked.Add(1) == 1:
-			return errCut
+			return ErrCut
 		}
 		return nil
 	})
 	partially := queryctx.Partially(t.Context())
-	q, err := r.Querier(partially, r.tenant, at(-3000), at(0))
+	q, err := r.Querier(partially, r.Tenant, At(-3000), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
-	set := q.Select(partially, true, nil, named("m"))
-	if got := len(linesOf(t, set)); got == 0 {
+	set := q.Select(partially, true, nil, Named("m"))
+	if got := len(LinesOf(t, set)); got == 0 {
 		t.Error("nothing came of the set that is well")
 	}
 	requireListed(t, set.Warnings(), 2)

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
 )
@@ -29,8 +30,8 @@ func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 	seen := agreement{uncounted: true}
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			h := newHistory(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 35), uint64(round))), now.Truncate(time.Hour).UnixMilli())
-			for samples := range slices.Chunk(churningPods(h.rng, h.start, h.start+2*hour), 2000) {
+			h := newHistory(t, NewRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 35), uint64(round))), Now.Truncate(time.Hour).UnixMilli())
+			for samples := range slices.Chunk(churningPods(h.rng, h.start, h.start+2*Hour), 2000) {
 				h.write(t, samples)
 			}
 			h.touched = h.written[0]
@@ -40,7 +41,7 @@ func TestNestedExpressionsEqualPrometheusEngine(t *testing.T) {
 				if i%2 == 0 {
 					ctx = queryctx.WithoutCache(ctx)
 				}
-				got, want := with.run(ctx, t, h.rig, q), q.over(ctx, t, promql.ForTenant(h.model, h.tenant), without)
+				got, want := with.run(ctx, t, h.Rig, q), q.over(ctx, t, promql.ForTenant(h.model, h.Tenant), without)
 				if seen.compare(t, q, got, want); want.Err != nil {
 					require.Equal(t, labelSets.ReplaceAllString(want.Err.Error(), ""), labelSets.ReplaceAllString(got.Err.Error(), ""), "%+v", q)
 				}
@@ -59,24 +60,24 @@ var labelSets = regexp.MustCompile(`\{.*\}`)
 // A narrowed join reads few samples, and still fails for duplicates without a partner, wherever they are.
 func TestANarrowedJoinFindsDuplicatesInTheIndex(t *testing.T) {
 	t.Parallel()
-	h := newHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), now.Truncate(time.Hour).UnixMilli())
-	border, engine := h.start+hour, engineOf(t, prometheus.NewRegistry(), false)
+	h := newHistory(t, NewRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), Now.Truncate(time.Hour).UnixMilli())
+	border, engine := h.start+Hour, engineOf(t, prometheus.NewRegistry(), false)
 	write := func(name string, pod int, node string, at int64) {
-		h.mustWrite(t, metric{labels.FromStrings("__name__", name, "pod", fmt.Sprint(pod), "node", node), []float{{at, 1}}})
+		h.MustWrite(t, Metric{labels.FromStrings("__name__", name, "pod", fmt.Sprint(pod), "node", node), []Float{{at, 1}}})
 	}
 	for pod := range 8 {
 		write("info", pod, "a", border-1000)
 		write("info", pod/2, "a", border+int64(pod))
 	}
 	write("used", 1, "a", border)
-	h.touched.t = h.start
+	h.touched.T = h.start
 	h.sealBucket(t)
 	write("info", 2, "a", border-500) // into an overlay
 	q := query{text: `used{pod="1"} * on (pod) group_left info`, start: border + 1000, end: border + 1000}
-	got := q.run(t.Context(), t, h.rig, engine)
+	got := q.run(t.Context(), t, h.Rig, engine)
 	require.NoError(t, got.Err)
 	require.EqualValues(t, 2, got.samples)
 
 	write("info", 7, "b", border)
-	require.ErrorContains(t, q.run(t.Context(), t, h.rig, engine).Err, `found duplicate series for the match group {pod="7"}`)
+	require.ErrorContains(t, q.run(t.Context(), t, h.Rig, engine).Err, `found duplicate series for the match group {pod="7"}`)
 }

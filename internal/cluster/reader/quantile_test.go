@@ -1,6 +1,6 @@
 //go:build !skipslow
 
-package reader
+package reader_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 )
 
@@ -28,11 +29,11 @@ func TestQuantilesEqualPrometheusEngine(t *testing.T) {
 		{"0.1", "1"},
 	} {
 		rng := rand.New(rand.NewPCG(testsize.Seed(t, 5), uint64(round)))
-		r := newRig(t)
+		r := NewRig(t)
 		for s := range 12 {
 			for _, le := range bounds {
 				ls := labels.FromStrings("__name__", "x_bucket", "__type__", "histogram", "job", fmt.Sprint(s%3), "inst", fmt.Sprint(s))
-				r.mustWrite(t, bucketOf(rng, labels.NewBuilder(ls).Set("le", le).Labels()))
+				r.MustWrite(t, bucketOf(rng, labels.NewBuilder(ls).Set("le", le).Labels()))
 			}
 		}
 		with, without := engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
@@ -44,7 +45,7 @@ func TestQuantilesEqualPrometheusEngine(t *testing.T) {
 				"histogram_quantile(0.9, %s)", "histogram_quantile(0, %s)", "histogram_quantile(1.5, %s)", "histogram_quantile(NaN, %s)",
 				"sum(histogram_quantile((0.5), %s))", "timestamp(histogram_quantile(0.5, %s))",
 			} {
-				q := query{text: fmt.Sprintf(outer, of), start: at(-1200), end: at(-600), step: 15_000}
+				q := query{text: fmt.Sprintf(outer, of), start: At(-1200), end: At(-600), step: 15_000}
 				plain := queryctx.WithoutCache(t.Context())
 				seen.compare(t, q, q.run(plain, t, r, with), q.run(plain, t, r, without))
 			}
@@ -56,16 +57,16 @@ func TestQuantilesEqualPrometheusEngine(t *testing.T) {
 }
 
 // bucketOf returns a bucket's samples, with gaps and now and then one that is no number.
-func bucketOf(rng *rand.Rand, ls labels.Labels) metric {
-	m, v := metric{ls, nil}, 0.0
+func bucketOf(rng *rand.Rand, ls labels.Labels) Metric {
+	m, v := Metric{ls, nil}, 0.0
 	for i := range int64(40) {
 		v += float64(rng.IntN(5))
-		f := float{at(-1200 + 15*i), v}
+		f := Float{At(-1200 + 15*i), v}
 		if rng.IntN(50) == 0 {
-			f.v = math.NaN()
+			f.V = math.NaN()
 		}
 		if rng.IntN(10) > 0 {
-			m.floats = append(m.floats, f)
+			m.Floats = append(m.Floats, f)
 		}
 	}
 	return m

@@ -1,8 +1,10 @@
-package reader
+package reader_test
 
 import (
 	"fmt"
 	"math/rand/v2"
+
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 // randomCauses are those of the expressions of this file.
@@ -18,12 +20,12 @@ var randomCauses = causes{
 // randomQuery returns an instant query or a range query. Most are about the last change.
 func (h *history) randomQuery() query {
 	rng := h.rng
-	q := query{step: pick[int64](rng, 15_000, 15_000, 1_000, 60_000, 7_000, 300_000), end: h.start + rng.Int64N(3*hour)}
+	q := query{step: pick[int64](rng, 15_000, 15_000, 1_000, 60_000, 7_000, 300_000), end: h.start + rng.Int64N(3*Hour)}
 	selector := randomSelector(rng)
 	if rng.IntN(4) > 0 {
 		name := h.touched.labels.Get("__name__")
 		selector = pick(rng, name, fmt.Sprintf("%s{%s}", name, h.matcher("inst")))
-		q.end = h.touched.t + rng.Int64N(pick(rng, hour/60, hour/10, hour/4))
+		q.end = h.touched.T + rng.Int64N(pick(rng, Hour/60, Hour/10, Hour/4))
 	}
 	if rng.IntN(2) == 0 {
 		q.end = q.end / 15_000 * 15_000

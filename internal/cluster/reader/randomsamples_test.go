@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"cmp"
@@ -10,13 +10,15 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
+
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 func pick[T any](rng *rand.Rand, of ...T) T { return of[rng.IntN(len(of))] }
 
 // oneSample is a sample with the labels of its series.
 type oneSample struct {
-	float
+	Float
 	labels    labels.Labels
 	histogram *histogram.Histogram // in place of the value
 	restart   bool                 // of the histogram's counts
@@ -25,10 +27,10 @@ type oneSample struct {
 // randomSamples returns the samples of series of every kind, from one time to another.
 // They are in order of time, but for some that come late.
 func randomSamples(rng *rand.Rand, start, end int64) (all []oneSample) {
-	someTime := func() int64 { return start + rng.Int64N(2*hour) }
+	someTime := func() int64 { return start + rng.Int64N(2*Hour) }
 	addFloats := func(ls labels.Labels, from, to int64) {
 		for _, f := range randomFloats(rng, from, min(to, end)) {
-			all = append(all, oneSample{float: f, labels: ls})
+			all = append(all, oneSample{Float: f, labels: ls})
 		}
 	}
 	for s := range 24 {
@@ -46,12 +48,12 @@ func randomSamples(rng *rand.Rand, start, end int64) (all []oneSample) {
 	for s := range 4 {
 		ls := labels.FromStrings("__name__", "typed_total", "inst", fmt.Sprint(s), "job", fmt.Sprint(s%2))
 		change := someTime()
-		addFloats(ls, change-hour/4, change)
+		addFloats(ls, change-Hour/4, change)
 		ls = labels.NewBuilder(ls).Set(pick(rng, "__type__", "__type__", "__unit__"), "counter").Labels()
-		addFloats(ls, change+pick[int64](rng, 0, hour/10), change+hour/2)
+		addFloats(ls, change+pick[int64](rng, 0, Hour/10), change+Hour/2)
 	}
-	all = slices.DeleteFunc(all, func(s oneSample) bool { return s.t < start })
-	slices.SortStableFunc(all, func(a, b oneSample) int { return cmp.Compare(a.t, b.t) })
+	all = slices.DeleteFunc(all, func(s oneSample) bool { return s.T < start })
+	slices.SortStableFunc(all, func(a, b oneSample) int { return cmp.Compare(a.T, b.T) })
 	for range rng.IntN(60) {
 		i, j := rng.IntN(len(all)), rng.IntN(len(all))
 		all[i], all[j] = all[j], all[i]
@@ -76,13 +78,13 @@ func randomHistograms(rng *rand.Rand, ls labels.Labels, from, end int64) (all []
 			h.Count += uint64(before)
 			h.Sum += float64(before) * float64(b+1)
 		}
-		all = append(all, oneSample{float{t: next}, ls, h, restart})
+		all = append(all, oneSample{Float{T: next}, ls, h, restart})
 	}
 	return all
 }
 
 // randomFloats returns the samples of a counter or gauge from one time to another.
-func randomFloats(rng *rand.Rand, from, end int64) (all []float) {
+func randomFloats(rng *rand.Rand, from, end int64) (all []Float) {
 	interval := []int64{15_000, 15_000, 5_000, 60_000}[rng.IntN(4)]
 	kind, jitter, v := rng.IntN(6), rng.IntN(2) == 0, float64(rng.IntN(1000)*rng.IntN(2))
 	for next := from; len(all) < 400 && next < end; next += interval {
@@ -99,15 +101,15 @@ func randomFloats(rng *rand.Rand, from, end int64) (all []float) {
 		case 4:
 			v = rng.NormFloat64() * math.Pow(10, float64(rng.IntN(30)-10))
 		}
-		f := float{next, v}
+		f := Float{next, v}
 		if jitter && rng.IntN(8) == 0 {
-			f.t += rng.Int64N(9)
+			f.T += rng.Int64N(9)
 		}
 		switch rng.IntN(60) {
 		case 0:
-			f.v = math.Float64frombits(value.StaleNaN)
+			f.V = math.Float64frombits(value.StaleNaN)
 		case 1:
-			f.v = []float64{math.NaN(), math.Inf(1), math.Inf(-1), math.Copysign(0, -1)}[rng.IntN(4)]
+			f.V = []float64{math.NaN(), math.Inf(1), math.Inf(-1), math.Copysign(0, -1)}[rng.IntN(4)]
 		case 2:
 			next += interval * rng.Int64N(100) // a gap
 		}

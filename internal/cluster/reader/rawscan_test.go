@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/internal/query/rawscan"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 )
 
 // transcript has labels and samples in the order in which they were read.
@@ -61,10 +62,10 @@ func TestRawScansEqualTheGeneralPath(t *testing.T) {
 		var selectors agreement
 		columns := 0
 		for h.next(t) {
-			before, after := h.rng.Int64N(2*hour)>>h.rng.IntN(8), h.rng.Int64N(hour)*h.rng.Int64N(2)
-			mint, maxt := h.touched.t-pick(h.rng, 0, before, before), h.touched.t+after
+			before, after := h.rng.Int64N(2*Hour)>>h.rng.IntN(8), h.rng.Int64N(Hour)*h.rng.Int64N(2)
+			mint, maxt := h.touched.T-pick(h.rng, 0, before, before), h.touched.T+after
 			matcher := pick(h.rng, h.matcher("__name__"), h.matcher("job"), labels.MustNewMatcher(labels.MatchNotEqual, "inst", ""))
-			q, err := h.Querier(t.Context(), h.tenant, mint, maxt)
+			q, err := h.Querier(t.Context(), h.Tenant, mint, maxt)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -74,9 +75,9 @@ func TestRawScansEqualTheGeneralPath(t *testing.T) {
 				t.Fatalf("%v from %d to %d: %v\n%v, want\n%v", matcher, mint, maxt, err, got, want)
 			}
 			columns += n
-			modifier := pick(h.rng, "", "", " offset 5m", " offset -5m", fmt.Sprint(" @ ", h.touched.t/1000))
+			modifier := pick(h.rng, "", "", " offset 5m", " offset -5m", fmt.Sprint(" @ ", h.touched.T/1000))
 			selector := query{text: fmt.Sprintf("{%v}[%dms]%s", matcher, max(maxt-mint, 1), modifier), start: maxt, end: maxt}
-			selectors.compare(t, selector, selector.run(t.Context(), t, h.rig, with), selector.run(t.Context(), t, h.rig, without))
+			selectors.compare(t, selector, selector.run(t.Context(), t, h.Rig, with), selector.run(t.Context(), t, h.Rig, without))
 		}
 		if columns < 100 || selectors.values < 1000 {
 			t.Errorf("hardly anything was compared: %d series with columns, %v", columns, &selectors)

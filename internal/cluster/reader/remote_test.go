@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -18,23 +18,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/remoteread"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/nodeproto"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
-// begin reads the first series of a query and returns what is left of it.
-func (r *rig) begin(t testing.TB) (storage.Querier, storage.SeriesSet) {
+// beginQuery reads the first series of a query and returns what is left of it.
+func beginQuery(t testing.TB, r *Rig) (storage.Querier, storage.SeriesSet) {
 	t.Helper()
-	q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	q, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { q.Close() })
-	set := q.Select(t.Context(), true, nil, named("m"))
+	set := q.Select(t.Context(), true, nil, Named("m"))
 	if !set.Next() {
 		t.Fatal(set.Err())
 	}
@@ -44,15 +46,15 @@ func (r *rig) begin(t testing.TB) (storage.Querier, storage.SeriesSet) {
 func TestAQueryOfANodeThatGoesAwayIsAnErrorAndNeverShort(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRigOf(t, 2)
-		request := manySeries(1000, at(-100))
+		r := NewRigOf(t, 2)
+		request := ManySeries(1000, At(-100))
 		for n := range request { // long labels fill several frames
-			request[n].labels = labels.FromStrings("__name__", "m", "i", strings.Repeat(fmt.Sprintf("%04d", n), 3000))
+			request[n].Labels = labels.FromStrings("__name__", "m", "i", strings.Repeat(fmt.Sprintf("%04d", n), 3000))
 		}
-		r.mustWrite(t, request...)
-		_, set := r.begin(t)
+		r.MustWrite(t, request...)
+		_, set := beginQuery(t, r)
 		n := 1
-		r.network.setDown(r.nodes[1], true)
+		r.Network.SetDown(r.Nodes[1], true)
 		for set.Next() {
 			n++
 		}
@@ -62,28 +64,28 @@ func TestAQueryOfANodeThatGoesAwayIsAnErrorAndNeverShort(t *testing.T) {
 			t.Errorf("%d series of 1000 came, %v", n, err)
 		}
 		// Before it has begun.
-		r.queryTimeout = 100 * time.Millisecond
-		if _, err := r.Querier(t.Context(), r.tenant, at(-3000), at(0)); quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), "read shard 1") {
+		r.SetQueryTimeout(100 * time.Millisecond)
+		if _, err := r.Querier(t.Context(), r.Tenant, At(-3000), At(0)); quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), "read shard 1") {
 			t.Errorf("got %v, want Unavailable that names the shard", err)
 		}
-		r.network.setDown(r.nodes[1], false)
-		r.queryTimeout = testwait.Deadline
-		if got := len(r.read(t, named("m"))); got != 1000 {
+		r.Network.SetDown(r.Nodes[1], false)
+		r.SetQueryTimeout(testwait.Deadline)
+		if got := len(r.Read(t, Named("m"))); got != 1000 {
 			t.Errorf("%d series are read, want 1000", got)
 		}
 		// The connection breaks at each frame in turn.
 		for broken := range 8 {
-			r.network.setHarm(func(_ context.Context, _ quorate.NodeID, method string, n int) error {
+			r.Network.SetHarm(func(_ context.Context, _ quorate.NodeID, method string, n int) error {
 				if method == string(nodeproto.MethodSetSelect) && n == broken {
-					return errCut
+					return ErrCut
 				}
 				return nil
 			})
-			q, err := r.Querier(t.Context(), r.tenant, at(-3000), at(0))
+			q, err := r.Querier(t.Context(), r.Tenant, At(-3000), At(0))
 			if err != nil {
 				t.Fatal(err)
 			}
-			set := q.Select(t.Context(), true, nil, named("m"))
+			set := q.Select(t.Context(), true, nil, Named("m"))
 			n := 0
 			for set.Next() {
 				n++
@@ -100,17 +102,17 @@ func TestAQueryOfANodeThatGoesAwayIsAnErrorAndNeverShort(t *testing.T) {
 }
 
 func TestAViewThatIsLostIsUnavailable(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(20, at(-10))...)
-	q, _ := r.begin(t)
-	for _, node := range r.nodes { // the connections break, and the views with them
-		r.network.setDown(node, true)
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(20, At(-10))...)
+	q, _ := beginQuery(t, r)
+	for _, node := range r.Nodes { // the connections break, and the views with them
+		r.Network.SetDown(node, true)
 	}
-	testwait.For(t, "the views to be closed", func() bool { return r.views() == 0 })
-	for _, node := range r.nodes {
-		r.network.setDown(node, false)
+	testwait.For(t, "the views to be closed", func() bool { return servedViews(t, r) == 0 })
+	for _, node := range r.Nodes {
+		r.Network.SetDown(node, false)
 	}
-	set := q.Select(t.Context(), true, nil, named("m"))
+	set := q.Select(t.Context(), true, nil, Named("m"))
 	if set.Next() || quorate.KindOf(set.Err()) != quorate.Unavailable || !strings.Contains(set.Err().Error(), "is not open on this node") {
 		t.Errorf("a select on a view that is gone got %v", set.Err())
 	}
@@ -119,85 +121,86 @@ func TestAViewThatIsLostIsUnavailable(t *testing.T) {
 	}
 }
 
-// views counts those that the other nodes have open for this one.
-func (r *rig) views() (n int) {
-	for _, h := range r.homes {
-		n += int(h.metric(h.t, "served_views"))
+// servedViews counts those that the other nodes have open for this one.
+func servedViews(t testing.TB, r *Rig) (n int) {
+	t.Helper()
+	for _, h := range r.Homes {
+		n += int(h.MetricValue(t, "served_views"))
 	}
 	return n
 }
 
 func TestViewsElsewhereAreLetGo(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(20, at(-10))...)
-	q, set := r.begin(t)
-	if r.views() != 6 { // three buckets of two shards
-		t.Errorf("%d views are open, want 6", r.views())
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(20, At(-10))...)
+	q, set := beginQuery(t, r)
+	if servedViews(t, r) != 6 { // three buckets of two shards
+		t.Errorf("%d views are open, want 6", servedViews(t, r))
 	}
-	if got := r.network.called(string(nodeproto.MethodSetPin)); got != 2 {
+	if got := r.Network.Called(string(nodeproto.MethodSetPin)); got != 2 {
 		t.Errorf("%d nodes were asked, want 2, once each", got)
 	}
 	if err := q.Close(); err != nil {
 		t.Fatal(err)
 	}
-	testwait.For(t, "the views to be closed", func() bool { return r.views() == 0 })
+	testwait.For(t, "the views to be closed", func() bool { return servedViews(t, r) == 0 })
 	for set.Next() {
 		continue // what has come may still be read
 	}
 	// One of a context that ends goes as well.
 	ctx, cancel := context.WithCancel(t.Context())
-	if _, err := r.Querier(ctx, r.tenant, at(-7200), at(0)); err != nil {
+	if _, err := r.Querier(ctx, r.Tenant, At(-7200), At(0)); err != nil {
 		t.Fatal(err)
 	}
-	if r.views() != 6 {
-		t.Errorf("%d views are open, want 6", r.views())
+	if servedViews(t, r) != 6 {
+		t.Errorf("%d views are open, want 6", servedViews(t, r))
 	}
 	cancel()
-	testwait.For(t, "the views to be closed", func() bool { return r.views() == 0 })
+	testwait.For(t, "the views to be closed", func() bool { return servedViews(t, r) == 0 })
 	// And those that were pinned by an attempt of which another part failed.
-	r.network.setDown(r.nodes[1], true)
-	r.queryTimeout = 50 * time.Millisecond
-	if _, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0)); err == nil {
+	r.Network.SetDown(r.Nodes[1], true)
+	r.SetQueryTimeout(50 * time.Millisecond)
+	if _, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0)); err == nil {
 		t.Error("a node that is away was read")
 	}
-	testwait.For(t, "the views to be closed", func() bool { return r.views() == 0 })
+	testwait.For(t, "the views to be closed", func() bool { return servedViews(t, r) == 0 })
 	// And those of a node that stops.
-	r.network.setDown(r.nodes[1], false)
-	r.queryTimeout = testwait.Deadline
-	r.begin(t)
-	for _, h := range r.homes {
-		h.server.Close()
+	r.Network.SetDown(r.Nodes[1], false)
+	r.SetQueryTimeout(testwait.Deadline)
+	beginQuery(t, r)
+	for _, h := range r.Homes {
+		h.Server.Close()
 	}
-	testwait.For(t, "the views to be closed", func() bool { return r.views() == 0 })
+	testwait.For(t, "the views to be closed", func() bool { return servedViews(t, r) == 0 })
 }
 
 func TestAViewBelongsToTheNodeThatPinnedIt(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(20, at(-10))...)
-	record := r.client.Map().Bucket(1, at(-10)).Sets[0]
-	next, err := remoteread.Pin(t.Context(), r.live, r.nodes[0], []remoteread.PinSet{{Set: record.ID, Mode: replicas.PinConfirmed}})
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(20, At(-10))...)
+	record := r.Client.Map().Bucket(1, At(-10)).Sets[0]
+	next, err := remoteread.Pin(t.Context(), r.Live, r.Nodes[0], []remoteread.PinSet{{Set: record.ID, Mode: replicas.PinConfirmed}})
 	require.NoError(t, err)
 	answer, err := next()
 	require.NoError(t, err)
 	require.Nil(t, answer.Refusal)
-	stranger, err := remoteread.NewLayer(r.homes[r.nodes[1]].live, r.nodes[0], record, answer.View, quorate.NewestFormat, new(remoteread.Budget)).Querier(r.tenant, 0, at(0), 0)
+	stranger, err := remoteread.NewLayer(r.Homes[r.Nodes[1]].Live, r.Nodes[0], record, answer.View, quorate.NewestFormat, new(remoteread.Budget)).Querier(r.Tenant, 0, At(0), 0)
 	require.NoError(t, err)
-	set := stranger.Select(t.Context(), true, nil, named("m"))
+	set := stranger.Select(t.Context(), true, nil, Named("m"))
 	if set.Next() || quorate.KindOf(set.Err()) != quorate.Unavailable {
 		t.Errorf("another node's select got %v, want Unavailable", set.Err())
 	}
 }
 
 func TestAQueryTakesInNoMoreThanItMay(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(200, at(-10))...)
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(200, At(-10))...)
 	r.SetMaxRemoteBytes(1000)
-	q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	q, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
-	set := q.Select(t.Context(), true, nil, named("m"))
+	set := q.Select(t.Context(), true, nil, Named("m"))
 	for set.Next() {
 		continue
 	}
@@ -208,16 +211,16 @@ func TestAQueryTakesInNoMoreThanItMay(t *testing.T) {
 
 // Selects that are read in turns, more of them than a transport would buffer.
 func TestSelectsAreReadInterleaved(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(300, at(-10))...)
-	q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(300, At(-10))...)
+	q, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
 	sets := make([]storage.SeriesSet, 10)
 	for i := range sets {
-		sets[i] = q.Select(t.Context(), true, nil, named("m"))
+		sets[i] = q.Select(t.Context(), true, nil, Named("m"))
 	}
 	counts := make([]int, len(sets))
 	for more := true; more; {
@@ -242,36 +245,36 @@ func TestSelectsAreReadInterleaved(t *testing.T) {
 }
 
 func TestACancelledQuerySaysSo(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(20, at(-10))...)
-	q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(20, At(-10))...)
+	q, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	set := q.Select(ctx, true, nil, named("m"))
+	set := q.Select(ctx, true, nil, Named("m"))
 	if set.Next() || !errors.Is(set.Err(), context.Canceled) {
 		t.Errorf("got %v, want the context's error", set.Err())
 	}
 }
 
 func TestLimitsAndLabelsOfOtherNodes(t *testing.T) {
-	here, away := newRig(t), newRigOf(t, 2)
-	for _, r := range []*rig{here, away} {
-		r.mustWrite(t, manySeries(50, at(-10))...)
-		r.mustWrite(t, metric{labels.FromStrings("__name__", "other", "job", "x"), []float{{at(0), 1}}})
+	here, away := NewRig(t), NewRigOf(t, 2)
+	for _, r := range []*Rig{here, away} {
+		r.MustWrite(t, ManySeries(50, At(-10))...)
+		r.MustWrite(t, Metric{labels.FromStrings("__name__", "other", "job", "x"), []Float{{At(0), 1}}})
 	}
-	ask := func(r *rig) (all []string) {
-		q, err := r.Querier(t.Context(), r.tenant, at(-7200), at(0))
+	ask := func(r *Rig) (all []string) {
+		q, err := r.Querier(t.Context(), r.Tenant, At(-7200), At(0))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer q.Close()
 		names, _, err := q.LabelNames(t.Context(), nil)
 		all = append(all, fmt.Sprint(names, err))
-		names, _, err = q.LabelNames(t.Context(), &storage.LabelHints{Limit: 1}, named("other"))
+		names, _, err = q.LabelNames(t.Context(), &storage.LabelHints{Limit: 1}, Named("other"))
 		all = append(all, fmt.Sprint(names, err))
 		values, _, err := q.LabelValues(t.Context(), "i", &storage.LabelHints{Limit: 7})
 		all = append(all, fmt.Sprint(values, err))
@@ -280,10 +283,10 @@ func TestLimitsAndLabelsOfOtherNodes(t *testing.T) {
 		values, _, err = q.LabelValues(t.Context(), "", nil)
 		all = append(all, fmt.Sprint(len(values), err))
 		for _, hints := range []*storage.SelectHints{
-			{Start: at(-7200), End: at(0), Limit: 4}, {Start: at(-7200), End: at(0), Func: "series"}, {Start: at(-5), End: at(0)},
-			{Start: at(-7200), End: at(0), DisableTrimming: true, Step: 1000, Range: 1000, Grouping: []string{"i"}, By: true},
+			{Start: At(-7200), End: At(0), Limit: 4}, {Start: At(-7200), End: At(0), Func: "series"}, {Start: At(-5), End: At(0)},
+			{Start: At(-7200), End: At(0), DisableTrimming: true, Step: 1000, Range: 1000, Grouping: []string{"i"}, By: true},
 		} {
-			all = append(all, linesOf(t, q.Select(t.Context(), true, hints, labels.MustNewMatcher(labels.MatchRegexp, "__name__", "m|other")))...)
+			all = append(all, LinesOf(t, q.Select(t.Context(), true, hints, labels.MustNewMatcher(labels.MatchRegexp, "__name__", "m|other")))...)
 		}
 		return all
 	}
@@ -293,35 +296,35 @@ func TestLimitsAndLabelsOfOtherNodes(t *testing.T) {
 }
 
 func TestExemplarsMetadataAndStatsOfOtherNodes(t *testing.T) {
-	here, away := newRig(t), newRigOf(t, 2)
-	ask := func(r *rig) string {
+	here, away := NewRig(t), NewRigOf(t, 2)
+	ask := func(r *Rig) string {
 		for i := range 5 {
-			s := &sent{metrics: []metric{{labels.FromStrings("__name__", "m", "i", fmt.Sprint(i)), []float{{at(0), 1}}}}}
-			in := s.request()
-			in.Exemplars = []wire.RequestExemplar{{Timestamp: at(-100), Value: 1, Labels: wire.AppendLabel(nil, "trace", "x")}, {Timestamp: at(-50), Value: math.Inf(1)}}
+			s := &Sent{Metrics: []Metric{{labels.FromStrings("__name__", "m", "i", fmt.Sprint(i)), []Float{{At(0), 1}}}}}
+			in := s.Request()
+			in.Exemplars = []wire.RequestExemplar{{Timestamp: At(-100), Value: 1, Labels: wire.AppendLabel(nil, "trace", "x")}, {Timestamp: At(-50), Value: math.Inf(1)}}
 			in.Series[0].ExemplarEnd = 2
 			in.Metadata = []wire.Metadata{{Family: fmt.Sprint("m", i), Type: "counter", Help: "h", Unit: "s"}}
-			if _, err := r.Append(t.Context(), r.tenant, in); err != nil {
+			if _, err := r.Append(t.Context(), r.Tenant, in); err != nil {
 				t.Fatal(err)
 			}
 		}
-		q, err := r.ExemplarQuerier(t.Context(), r.tenant)
+		q, err := r.ExemplarQuerier(t.Context(), r.Tenant)
 		if err != nil {
 			t.Fatal(err)
 		}
-		exemplars, err := q.Select(at(-100), at(0), []*labels.Matcher{named("m")}, []*labels.Matcher{named("x")})
+		exemplars, err := q.Select(At(-100), At(0), []*labels.Matcher{Named("m")}, []*labels.Matcher{Named("x")})
 		if err != nil || len(exemplars) != 5 {
 			t.Fatalf("exemplars are %+v, %v", exemplars, err)
 		}
-		all, _, err := r.Metadata(t.Context(), r.tenant, "")
+		all, _, err := r.Metadata(t.Context(), r.Tenant, "")
 		if err != nil || len(all) != 5 {
 			t.Fatalf("metadata is %+v, %v", all, err)
 		}
-		one, _, err := r.Metadata(t.Context(), r.tenant, "m3")
+		one, _, err := r.Metadata(t.Context(), r.Tenant, "m3")
 		if err != nil || len(one) != 1 {
 			t.Fatalf("metadata of one family is %+v, %v", one, err)
 		}
-		stats, _, err := r.Stats(t.Context(), r.tenant, "__name__", 10)
+		stats, _, err := r.Stats(t.Context(), r.Tenant, "__name__", 10)
 		if err != nil || stats.NumSeries != 5 {
 			t.Fatalf("stats are %+v, %v", stats, err)
 		}
@@ -336,21 +339,21 @@ func TestExemplarsMetadataAndStatsOfOtherNodes(t *testing.T) {
 }
 
 func TestProtocol24ReadsHaveTheConsistencyThatIsAskedFor(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(20, at(-10))...)
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(20, At(-10))...)
 	read := func(c quorate.Consistency) (n int, warnings string, err error) {
-		q, err := r.At(c).Querier(t.Context(), r.tenant, at(-1800), at(0))
+		q, err := r.At(c).Querier(t.Context(), r.Tenant, At(-1800), At(0))
 		if err != nil {
 			return 0, "", err
 		}
 		defer q.Close()
-		set := q.Select(t.Context(), true, nil, named("m"))
+		set := q.Select(t.Context(), true, nil, Named("m"))
 		for set.Next() {
 			n++
 		}
 		return n, fmt.Sprint(set.Warnings().AsErrors()), set.Err()
 	}
-	testwait.For(t, "the map lease", r.client.MapCurrent)
+	testwait.For(t, "the map lease", r.Client.MapCurrent)
 	for _, c := range []quorate.Consistency{quorate.ConsistencyDefault, quorate.ConsistencyStrong} {
 		if n, warnings, err := read(c); n != 20 || warnings != "[]" || err != nil {
 			t.Errorf("%v: %d series, warnings %s, %v", c, n, warnings, err)
@@ -359,24 +362,24 @@ func TestProtocol24ReadsHaveTheConsistencyThatIsAskedFor(t *testing.T) {
 	if n, warnings, err := read(quorate.ConsistencyStale); n != 20 || !strings.Contains(warnings, "stale_read: 2 of 2 sets") || !strings.Contains(warnings, "lacked up to 0 log entries") || err != nil {
 		t.Errorf("stale: %d series, warnings %s, %v", n, warnings, err)
 	}
-	own := r.live.fullMeta
-	r.live.fullMeta = unconfirmedMeta{own}
+	own := r.Live.Meta
+	r.Live.Meta = unconfirmedMeta{own}
 	if n, warnings, err := read(quorate.ConsistencyStrong); n != 20 || err != nil || warnings != "[]" {
 		t.Errorf("strong with a map that is confirmed when it is asked: %d, %s, %v", n, warnings, err)
 	}
-	r.live.fullMeta = leaderlessMeta{own}
-	r.queryTimeout = 50 * time.Millisecond
+	r.Live.Meta = leaderlessMeta{own}
+	r.SetQueryTimeout(50 * time.Millisecond)
 	if _, _, err := read(quorate.ConsistencyStrong); quorate.KindOf(err) != quorate.Unavailable {
 		t.Errorf("strong without the metadata leader got %v, want Unavailable", err)
 	}
-	r.queryTimeout = testwait.Deadline
+	r.SetQueryTimeout(testwait.Deadline)
 	if n, warnings, err := read(quorate.ConsistencyDefault); n != 20 || err != nil || !strings.Contains(warnings, "map_unconfirmed") {
 		t.Errorf("default without the metadata leader: %d, %s, %v", n, warnings, err)
 	}
 }
 
-// leaderlessMeta is a fullMeta whose map lease has run out and that no leader answers.
-type leaderlessMeta struct{ fullMeta }
+// leaderlessMeta is a Meta whose map lease has run out and that no leader answers.
+type leaderlessMeta struct{ Meta }
 
 func (leaderlessMeta) MapCurrent() bool { return false }
 func (leaderlessMeta) ConfirmMap(context.Context) error {
@@ -391,43 +394,43 @@ func (currentMeta) MapCurrent() bool { return true }
 // A bucket of visible time that another node's map has as open, and this one's
 // as planned.
 func TestABucketThatIsOpenElsewhereIsRead(t *testing.T) {
-	r := newRigOf(t, 2)
-	start := now.Truncate(time.Hour).UnixMilli() - 3*hour
-	planned := r.leader.do(t, metasvc.PlanBucket{
-		Policy: 1, Range: quorate.TimeRange{Start: start, End: start + hour}, HashVersion: wire.ShardHashVersion,
-		Placement: [][]quorate.NodeID{{r.nodes[0]}, {r.nodes[1]}},
+	r := NewRigOf(t, 2)
+	start := Now.Truncate(time.Hour).UnixMilli() - 3*Hour
+	planned := r.Leader.Do(t, metasvc.PlanBucket{
+		Policy: 1, Range: quorate.TimeRange{Start: start, End: start + Hour}, HashVersion: wire.ShardHashVersion,
+		Placement: [][]quorate.NodeID{{r.Nodes[0]}, {r.Nodes[1]}},
 	}).(metasvc.PlanBucketResult)
-	testwait.For(t, "the bucket in the map", func() bool { return r.client.Map().Set(planned.Sets[1]) != nil })
-	bare := r.client.Map()
-	r.open(t, bare.Set(planned.Sets[0]))
+	testwait.For(t, "the bucket in the map", func() bool { return r.Client.Map().Set(planned.Sets[1]) != nil })
+	bare := r.Client.Map()
+	r.OpenSet(t, bare.Set(planned.Sets[0]))
 	testwait.For(t, "the first set to be open", func() bool {
-		return r.client.Map().Set(planned.Sets[0]).State == metasvc.ReplicaSetOpen
+		return r.Client.Map().Set(planned.Sets[0]).State == metasvc.ReplicaSetOpen
 	})
-	half := r.client.Map()
-	r.mustWrite(t, metric{labels.FromStrings("__name__", "m"), []float{{at(-10), 1}}})
+	half := r.Client.Map()
+	r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-10), 1}}})
 	want := `{__name__="m"}: -10=1`
 	// Nobody can have written to a set that is forming.
-	expect(t, r.read(t, named("m")), want)
-	own := r.live.fullMeta
-	r.queryTimeout = 50 * time.Millisecond
-	r.live.fullMeta = currentMeta{leaderlessMeta{own}}
-	if _, err := r.Querier(t.Context(), r.tenant, math.MinInt64, math.MaxInt64); quorate.KindOf(err) != quorate.Unavailable {
+	Expect(t, r.Read(t, Named("m")), want)
+	own := r.Live.Meta
+	r.SetQueryTimeout(50 * time.Millisecond)
+	r.Live.Meta = currentMeta{leaderlessMeta{own}}
+	if _, err := r.Querier(t.Context(), r.Tenant, math.MinInt64, math.MaxInt64); quorate.KindOf(err) != quorate.Unavailable {
 		t.Errorf("a set that may be formed by now was passed over: %v", err)
 	}
-	r.queryTimeout = testwait.Deadline
-	r.live.fullMeta = leaderlessMeta{own} // the answer warns then
-	expect(t, r.read(t, named("m")), want)
-	for _, meta := range []fullMeta{currentMeta{leaderlessMeta{own}}, leaderlessMeta{own}} { // a stale one asks nobody
-		r.live.fullMeta = meta
-		stale, err := r.At(quorate.ConsistencyStale).Querier(t.Context(), r.tenant, math.MinInt64, math.MaxInt64)
+	r.SetQueryTimeout(testwait.Deadline)
+	r.Live.Meta = leaderlessMeta{own} // the answer warns then
+	Expect(t, r.Read(t, Named("m")), want)
+	for _, meta := range []Meta{currentMeta{leaderlessMeta{own}}, leaderlessMeta{own}} { // a stale one asks nobody
+		r.Live.Meta = meta
+		stale, err := r.At(quorate.ConsistencyStale).Querier(t.Context(), r.Tenant, math.MinInt64, math.MaxInt64)
 		if err != nil {
 			t.Fatalf("a stale read waits for the metadata leader: %v", err)
 		}
-		set := stale.Select(t.Context(), true, nil, named("m"))
-		expect(t, linesOf(t, set), want)
-		warning := errFormingLeftOut
+		set := stale.Select(t.Context(), true, nil, Named("m"))
+		Expect(t, LinesOf(t, set), want)
+		warning := reader.ErrFormingLeftOut
 		if !meta.MapCurrent() {
-			warning = ErrMapUnconfirmed
+			warning = reader.ErrMapUnconfirmed
 		}
 		if _, warned := set.Warnings()[warning.Error()]; !warned {
 			t.Errorf("a stale answer that leaves sets out warns of %v, want %v", set.Warnings().AsErrors(), warning)
@@ -436,64 +439,64 @@ func TestABucketThatIsOpenElsewhereIsRead(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	r.live.fullMeta = own
-	r.open(t, half.Set(planned.Sets[1]))
+	r.Live.Meta = own
+	r.OpenSet(t, half.Set(planned.Sets[1]))
 	testwait.For(t, "the bucket to be open", func() bool {
-		b := r.client.Map().Bucket(1, start)
+		b := r.Client.Map().Bucket(1, start)
 		return b != nil && b.State == metasvc.BucketOpen
 	})
-	r.mustWrite(t, manySeries(20, start)...)
+	r.MustWrite(t, ManySeries(20, start)...)
 	for name, old := range map[string]*metasvc.Map{"with sets that form": half, "with nothing but the plan": bare} {
-		meta := &lateMeta{fullMeta: own, old: old, looks: 1}
-		r.live.fullMeta = meta
-		if got := len(r.read(t, named("m"))); got != 21 {
+		meta := &lateMeta{Meta: own, old: old, looks: 1}
+		r.Live.Meta = meta
+		if got := len(r.Read(t, Named("m"))); got != 21 {
 			t.Errorf("a map %s shows %d series, want 21", name, got)
 		}
 	}
-	r.live.fullMeta = own
-	if err := r.DeleteSeries(t.Context(), r.tenant, math.MinInt64, math.MaxInt64, named("m")); err != nil {
+	r.Live.Meta = own
+	if err := r.DeleteSeries(t.Context(), r.Tenant, math.MinInt64, math.MaxInt64, Named("m")); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, r.read(t, named("m")))
+	Expect(t, r.Read(t, Named("m")))
 }
 
 func TestTombstonesAreCleanedOnOtherNodes(t *testing.T) {
-	r := newRigOf(t, 2)
+	r := NewRigOf(t, 2)
 	var mu sync.Mutex
 	compacted := map[quorate.NodeID]int{}
-	for node, h := range r.homes {
-		h.compact = func(context.Context, quorate.ReplicaSetID) error {
+	for node, h := range r.Homes {
+		h.Compact = func(context.Context, quorate.ReplicaSetID) error {
 			mu.Lock()
 			defer mu.Unlock()
 			compacted[node]++
 			return nil
 		}
 	}
-	if err := r.CleanTombstones(t.Context(), r.tenant); err != nil {
+	if err := r.CleanTombstones(t.Context(), r.Tenant); err != nil {
 		t.Fatal(err)
 	}
-	if compacted[r.nodes[0]] != 4 || compacted[r.nodes[1]] != 4 {
+	if compacted[r.Nodes[0]] != 4 || compacted[r.Nodes[1]] != 4 {
 		t.Errorf("sets were compacted %v, want four on each node", compacted)
 	}
-	for _, h := range r.homes {
-		h.compact = func(context.Context, quorate.ReplicaSetID) error {
+	for _, h := range r.Homes {
+		h.Compact = func(context.Context, quorate.ReplicaSetID) error {
 			return quorate.Errorf(quorate.Internal, "the disk is broken")
 		}
 	}
-	if err := r.CleanTombstones(t.Context(), r.tenant); err == nil || !strings.Contains(err.Error(), "the disk is broken") {
+	if err := r.CleanTombstones(t.Context(), r.Tenant); err == nil || !strings.Contains(err.Error(), "the disk is broken") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestChunksOfOtherNodesHaveAnEncodingOfPrometheus(t *testing.T) {
-	r := newRigOf(t, 2)
-	r.mustWrite(t, manySeries(5, at(-10))...)
-	q, err := r.ChunkQuerier(t.Context(), r.tenant, at(-7200), at(0))
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(5, At(-10))...)
+	q, err := r.ChunkQuerier(t.Context(), r.Tenant, At(-7200), At(0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer q.Close()
-	set := q.Select(t.Context(), true, nil, named("m"))
+	set := q.Select(t.Context(), true, nil, Named("m"))
 	n := 0
 	for set.Next() {
 		it := set.At().Iterator(nil)

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"cmp"
@@ -17,11 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/retry"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/cluster/writer"
 	"github.com/quorate/quorate/internal/query/lookup"
 	"github.com/quorate/quorate/internal/tenant/ledger"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
@@ -31,23 +33,23 @@ import (
 // and its second one two histograms. The others are more than one selection covers.
 func pastHour() *wire.WriteRequest {
 	stale := math.Float64frombits(value.StaleNaN)
-	s := &sent{
-		metrics: []metric{
-			{labels.FromStrings("__name__", "m", "path", "a|b.*\n"), []float{{at(-3600), 1}, {at(-3500), math.NaN()}, {at(-3400), stale}}},
-			{labels.FromStrings("__name__", "h"), []float{{at(-3600), 0}, {at(-3500), 0}}},
-			{labels.FromStrings("__name__", "ended"), []float{{at(-3600), 0}}},
+	s := &Sent{
+		Metrics: []Metric{
+			{labels.FromStrings("__name__", "m", "path", "a|b.*\n"), []Float{{At(-3600), 1}, {At(-3500), math.NaN()}, {At(-3400), stale}}},
+			{labels.FromStrings("__name__", "h"), []Float{{At(-3600), 0}, {At(-3500), 0}}},
+			{labels.FromStrings("__name__", "ended"), []Float{{At(-3600), 0}}},
 		},
-		histograms: map[int]*histogram.Histogram{
+		Histograms: map[int]*histogram.Histogram{
 			1: {Count: 3, Sum: 4, PositiveSpans: []histogram.Span{{Length: 3}}, PositiveBuckets: []int64{1, -1, 2}},
 			2: {Sum: stale},
 		},
 	}
 	for i := range 500 {
-		s.metrics = append(s.metrics, metric{labels.FromStrings("__name__", "many", "i", fmt.Sprint(i)), []float{{at(-3600), float64(i)}}})
+		s.Metrics = append(s.Metrics, Metric{labels.FromStrings("__name__", "many", "i", fmt.Sprint(i)), []Float{{At(-3600), float64(i)}}})
 	}
-	in := s.request()
-	in.StartTimestamps = slices.Repeat([]int64{at(-4000)}, len(in.Values))
-	in.Exemplars = []wire.RequestExemplar{{Timestamp: at(-3600), Value: 1, Labels: wire.AppendLabel(nil, "trace", "a")}}
+	in := s.Request()
+	in.StartTimestamps = slices.Repeat([]int64{At(-4000)}, len(in.Values))
+	in.Exemplars = []wire.RequestExemplar{{Timestamp: At(-3600), Value: 1, Labels: wire.AppendLabel(nil, "trace", "a")}}
 	for i := range in.Series {
 		in.Series[i].ExemplarEnd = 1
 	}
@@ -55,21 +57,21 @@ func pastHour() *wire.WriteRequest {
 }
 
 // withSealedHour returns a rig that has sealed pastHour, on so many other nodes.
-func withSealedHour(t testing.TB, others int, change ...func(*metasvc.ClientConfig)) *rig {
+func withSealedHour(t testing.TB, others int, change ...func(*metasvc.ClientConfig)) *Rig {
 	t.Helper()
-	r := newRigOf(t, others, change...)
-	r.keep(t)
-	_, err := r.Append(t.Context(), r.tenant, pastHour())
+	r := NewRigOf(t, others, change...)
+	r.Keep(t)
+	_, err := r.Append(t.Context(), r.Tenant, pastHour())
 	require.NoError(t, err)
-	r.seal(t, at(-3600))
+	r.Seal(t, At(-3600))
 	return r
 }
 
-// overlays counts the overlays of pastHour, also those that are forming.
-func (r *rig) overlays(t *testing.T) (n int) {
+// overlaysOf counts the overlays of pastHour, also those that are forming.
+func overlaysOf(t *testing.T, r *Rig) (n int) {
 	t.Helper()
-	require.NoError(t, r.client.ConfirmMap(t.Context()))
-	for _, id := range r.client.Map().Bucket(1, at(-3600)).OverlayIDs {
+	require.NoError(t, r.Client.ConfirmMap(t.Context()))
+	for _, id := range r.Client.Map().Bucket(1, At(-3600)).OverlayIDs {
 		if id != 0 {
 			n++
 		}
@@ -100,9 +102,9 @@ func TestProtocol15ACopyOpensNoOverlay(t *testing.T) {
 				in := pastHour()
 				in.Tally = new(ledger.Tally)
 				c.change(in)
-				result, err := r.Append(t.Context(), r.tenant, in)
+				result, err := r.Append(t.Context(), r.Tenant, in)
 				require.NoError(t, err)
-				require.Zero(t, r.overlays(t))
+				require.Zero(t, overlaysOf(t, r))
 				copies := len(in.Values) + len(in.Histograms) - c.conflicts
 				require.Equal(t, wire.WriteResult{Floats: len(in.Values), Histograms: 3, Exemplars: 1, Duplicates: copies}, result)
 				require.Equal(t, copies, in.Tally.Of(ledger.Duplicate).Samples)
@@ -122,79 +124,79 @@ func TestProtocol15OneNewRowAmongCopiesOpensItsOverlay(t *testing.T) {
 		"an exemplar's value":    func(in *wire.WriteRequest) { in.Exemplars[0].Value++ },
 		"an exemplar's labels":   func(in *wire.WriteRequest) { in.Exemplars[0].Labels = nil },
 		"a series with fewer labels": func(in *wire.WriteRequest) {
-			in.Labels.(*sent).metrics[3].labels = labels.FromStrings("__name__", "many")
+			in.Labels.(*Sent).Metrics[3].Labels = labels.FromStrings("__name__", "many")
 			in.Series[3].Key.Hi++
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, in := withSealedHour(t, 0), pastHour()
 			change(in)
-			result, err := r.Append(t.Context(), r.tenant, in)
+			result, err := r.Append(t.Context(), r.Tenant, in)
 			require.NoError(t, err)
 			require.Equal(t, len(in.Values), result.Floats)
-			require.Equal(t, 1, r.overlays(t), "the other shard has got only copies")
+			require.Equal(t, 1, overlaysOf(t, r), "the other shard has got only copies")
 		})
 	}
 }
 
 func TestProtocol15AnotherTenantsSampleIsNoCopy(t *testing.T) {
 	r := withSealedHour(t, 0)
-	other := r.leader.do(t, metasvc.CreateTenant{Name: "other", Policy: 1}).(metasvc.TenantResult).Tenant
-	require.NoError(t, r.client.ConfirmMap(t.Context()))
+	other := r.Leader.Do(t, metasvc.CreateTenant{Name: "other", Policy: 1}).(metasvc.TenantResult).Tenant
+	require.NoError(t, r.Client.ConfirmMap(t.Context()))
 	_, err := r.Append(t.Context(), other, pastHour())
 	require.NoError(t, err)
-	require.Equal(t, 2, r.overlays(t))
+	require.Equal(t, 2, overlaysOf(t, r))
 }
 
 // staleRoutes routes writes by an old map until the map is confirmed.
 type staleRoutes struct {
-	fullMeta
+	Meta
 	old atomic.Pointer[metasvc.Map]
 }
 
 func (m *staleRoutes) TenantMap(ctx context.Context, id quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error) {
-	tenant, current, err := m.fullMeta.TenantMap(ctx, id)
+	tenant, current, err := m.Meta.TenantMap(ctx, id)
 	return tenant, cmp.Or(m.old.Load(), current), err
 }
 
-func (m *staleRoutes) Map() *metasvc.Map { return cmp.Or(m.old.Load(), m.fullMeta.Map()) }
+func (m *staleRoutes) Map() *metasvc.Map { return cmp.Or(m.old.Load(), m.Meta.Map()) }
 
 func (m *staleRoutes) ConfirmMap(ctx context.Context) error {
 	m.old.Store(nil)
-	return m.fullMeta.ConfirmMap(ctx)
+	return m.Meta.ConfirmMap(ctx)
 }
 
 func TestProtocol15ADeletedSampleIsNoCopy(t *testing.T) {
 	for place, others := range map[string]int{"here": 0, "on other nodes": 2} {
 		t.Run(place, func(t *testing.T) {
 			r := withSealedHour(t, others)
-			meta := &staleRoutes{fullMeta: r.live.fullMeta}
-			meta.old.Store(r.client.Map())
-			require.NoError(t, r.DeleteSeries(t.Context(), r.tenant, at(-3600), at(-3600), named("many")))
+			meta := &staleRoutes{Meta: r.Live.Meta}
+			meta.old.Store(r.Client.Map())
+			require.NoError(t, r.DeleteSeries(t.Context(), r.Tenant, At(-3600), At(-3600), Named("many")))
 			w := writer.New(writer.Config{
-				Router: router.New(router.Config{Meta: meta, Replicas: r.replicas, Self: r.node, Peers: r.router.Peers(), Now: r.clock}),
-				Meta:   meta, Replicas: r.replicas, Files: r.Reader, Now: r.clock, WriteTimeout: testwait.Deadline,
+				Router: router.New(router.Config{Meta: meta, Replicas: r.Replicas, Self: r.Self, Peers: r.Router.Peers(), Now: r.Clock}),
+				Meta:   meta, Replicas: r.Replicas, Files: r.Reader, Now: r.Clock, WriteTimeout: testwait.Deadline,
 			})
 			defer w.Close()
-			again := &sent{metrics: []metric{{labels.FromStrings("__name__", "many", "i", "7"), []float{{at(-3600), 7}}}}}
-			_, err := w.Append(t.Context(), r.tenant, again.request())
+			again := &Sent{Metrics: []Metric{{labels.FromStrings("__name__", "many", "i", "7"), []Float{{At(-3600), 7}}}}}
+			_, err := w.Append(t.Context(), r.Tenant, again.Request())
 			require.NoError(t, err)
-			r.seal(t, at(-3600))
-			expect(t, r.read(t, named("many")), `{__name__="many", i="7"}: -3600=7`)
+			r.Seal(t, At(-3600))
+			Expect(t, r.Read(t, Named("many")), `{__name__="many", i="7"}: -3600=7`)
 		})
 	}
 }
 
 func TestProtocol15ACopyNeedsNoRoom(t *testing.T) {
 	r := withSealedHour(t, 0, func(c *metasvc.ClientConfig) { c.MaxOverlays, c.RoomTimeout = 1, time.Millisecond })
-	r.mustWrite(t, metric{labels.FromStrings("__name__", "new"), []float{{at(-3600), 1}}})
-	_, err := r.Append(t.Context(), r.tenant, pastHour())
+	r.MustWrite(t, Metric{labels.FromStrings("__name__", "new"), []Float{{At(-3600), 1}}})
+	_, err := r.Append(t.Context(), r.Tenant, pastHour())
 	require.NoError(t, err)
 }
 
 // faultyFiles is a Reader whose lookups fail if fault does.
 type faultyFiles struct {
-	*Reader
+	*reader.Reader
 	fault func() error
 }
 
@@ -225,15 +227,15 @@ func TestProtocol15RowsThatCannotBeLookedUpAreStored(t *testing.T) {
 			r := withSealedHour(t, 0)
 			hangs = make(chan struct{})
 			w := writer.New(writer.Config{
-				Router: r.router, Meta: r.live.fullMeta, Replicas: r.replicas, Files: faultyFiles{r.Reader, c.fault}, Now: r.clock, WriteTimeout: testwait.Deadline,
+				Router: r.Router, Meta: r.Live.Meta, Replicas: r.Replicas, Files: faultyFiles{r.Reader, c.fault}, Now: r.Clock, WriteTimeout: testwait.Deadline,
 			})
 			defer w.Close()
 			defer close(hangs)
-			s := &sent{metrics: []metric{{labels.FromStrings("__name__", "many", "i", "7"), []float{{at(-3600), 7}, {at(0), 8}}}}}
-			result, err := w.Append(t.Context(), r.tenant, s.request())
+			s := &Sent{Metrics: []Metric{{labels.FromStrings("__name__", "many", "i", "7"), []Float{{At(-3600), 7}, {At(0), 8}}}}}
+			result, err := w.Append(t.Context(), r.Tenant, s.Request())
 			require.NoError(t, err)
 			require.Equal(t, 2, result.Floats)
-			require.Equal(t, c.overlays, r.overlays(t))
+			require.Equal(t, c.overlays, overlaysOf(t, r))
 		})
 	}
 }
@@ -242,7 +244,7 @@ func TestProtocol15RowsThatCannotBeLookedUpAreStored(t *testing.T) {
 func BenchmarkCopiesOfASealedHour(b *testing.B) {
 	r, in := withSealedHour(b, 0), pastHour()
 	for b.Loop() {
-		if _, err := r.Append(b.Context(), r.tenant, in); err != nil {
+		if _, err := r.Append(b.Context(), r.Tenant, in); err != nil {
 			b.Fatal(err)
 		}
 	}

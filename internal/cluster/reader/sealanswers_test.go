@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"cmp"
@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/testing/testpromql"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/promql"
@@ -37,11 +38,11 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 	rounds := max(2, queries/2000)
 	for round := range rounds {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {
-			d := newSealDays(t, newRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 46), uint64(round))))
+			d := newSealDays(t, NewRigOf(t, 2*(round%2)), rand.New(rand.NewPCG(testsize.Seed(t, 46), uint64(round))))
 			c.acrossSeal(t, d, queries/rounds/2, "open", "sealed")
 			d.changeSealed(t)
 			c.acrossSeal(t, d, queries/rounds/2, "with overlays", "merged")
-			require.Zero(t, d.failures.Load(), "kernels have failed")
+			require.Zero(t, d.KernelFailures.Load(), "kernels have failed")
 		})
 	}
 	planned := counterOf(t, registry, "quorate_query_evaluations_total", "kernels") / 2
@@ -55,7 +56,7 @@ func TestProtocol46SealingChangesNoAnswer(t *testing.T) {
 // The random deltas add up exactly in any order. Others may differ in the last bits, but no more.
 func TestProtocol46FractionalDeltasDifferOnlyByRounding(t *testing.T) {
 	t.Parallel()
-	d := newSealDays(t, newRig(t), rand.New(rand.NewPCG(46, 100)))
+	d := newSealDays(t, NewRig(t), rand.New(rand.NewPCG(46, 100)))
 	var written []testpromql.Series
 	for _, name := range []string{"dense_total", "sparse_total", "delta", "custom_delta"} {
 		s := testpromql.Series{Metric: labels.FromStrings("__name__", "fractional_"+name), Samples: d.deltas(name)}
@@ -69,12 +70,12 @@ func TestProtocol46FractionalDeltasDifferOnlyByRounding(t *testing.T) {
 	}
 	store, oracle, engine := testpromql.NewStore(written), testpromql.NewOracle(), engineOf(t, prometheus.NewRegistry(), false)
 	for from := d.start; from < d.end; from += sealDay { // with one more day sealed each time
-		d.seal(t, from)
+		d.Seal(t, from)
 		d.awaitKeeper(t)
 		for _, s := range written {
 			for _, form := range []string{"sum(increase(%v[1d]))", "sum(rate(%v[50h]))", "sum_over_time(%v[4d])"} {
 				q := startsQuery{query{fmt.Sprintf(form, s.Metric), d.start, d.end, sealDay}, true}
-				got := q.answer(queryctx.WithoutCache(t.Context()), t, promql.ForTenant(d.rig, d.tenant), engine)
+				got := q.answer(queryctx.WithoutCache(t.Context()), t, promql.ForTenant(d.Rig, d.Tenant), engine)
 				require.NotEmpty(t, got.Series, q.text)
 				require.Empty(t, testpromql.Difference(q.text, got, q.answer(t.Context(), t, store, oracle)), q.text)
 			}
@@ -100,7 +101,7 @@ func (c *sealCheck) acrossSeal(t *testing.T, d *sealDays, n int, before, after s
 	}
 	check := func(state string) {
 		for i, q := range queries {
-			got := q.answer(pick(d.rng, t.Context(), queryctx.WithoutCache(t.Context())), t, promql.ForTenant(d.rig, d.tenant), c.engine)
+			got := q.answer(pick(d.rng, t.Context(), queryctx.WithoutCache(t.Context())), t, promql.ForTenant(d.Rig, d.Tenant), c.engine)
 			if difference := testpromql.Difference(q.text, got, wanted[i]); difference != "" {
 				t.Errorf("%s: %+v: %s", state, q, difference)
 			}
@@ -108,13 +109,13 @@ func (c *sealCheck) acrossSeal(t *testing.T, d *sealDays, n int, before, after s
 	}
 	check(before)
 	for from := d.start; from < d.end; from += sealDay {
-		d.seal(t, from)
+		d.Seal(t, from)
 	}
 	d.awaitKeeper(t)
 	check(after)
 }
 
-const sealDay = 24 * hour
+const sealDay = 24 * Hour
 
 // sealDays is a history of some past days.
 type sealDays struct {
@@ -126,13 +127,13 @@ type sealDays struct {
 }
 
 // newSealDays writes the days in pieces, with flushes between them, and some samples twice or out of order.
-func newSealDays(t *testing.T, r *rig, rng *rand.Rand) *sealDays {
+func newSealDays(t *testing.T, r *Rig, rng *rand.Rand) *sealDays {
 	t.Helper()
-	d := &sealDays{history: newHistory(t, r, rng, now.Truncate(time.Hour).UnixMilli())}
+	d := &sealDays{history: newHistory(t, r, rng, Now.Truncate(time.Hour).UnixMilli())}
 	d.end = d.start / sealDay * sealDay
 	d.start = d.end - 3*sealDay
 	for from := d.start; from < d.end; from += sealDay {
-		r.planShards(t, 1, quorate.TimeRange{Start: from, End: from + sealDay}, wire.ShardHashVersion, 1+rng.IntN(2))
+		r.PlanShards(t, 1, quorate.TimeRange{Start: from, End: from + sealDay}, wire.ShardHashVersion, 1+rng.IntN(2))
 	}
 	d.series = d.randomSeries()
 	d.late = make([][]chunk.Sample, len(d.series))
@@ -152,7 +153,7 @@ func newSealDays(t *testing.T, r *rig, rng *rand.Rand) *sealDays {
 			}
 			d.send(t, s.Metric, piece)
 		}
-		if d.touched.t = from; rng.IntN(3) > 0 {
+		if d.touched.T = from; rng.IntN(3) > 0 {
 			d.flush(t)
 		}
 	}
@@ -170,7 +171,7 @@ func (d *sealDays) send(t *testing.T, ls labels.Labels, samples []chunk.Sample) 
 		in.Histograms[histograms].StartTimestamp = s.ST
 		histograms++
 	}
-	result, err := d.Append(t.Context(), d.tenant, in)
+	result, err := d.Append(t.Context(), d.Tenant, in)
 	require.NoError(t, err)
 	require.Zero(t, result.Refused)
 }
@@ -179,7 +180,7 @@ func (d *sealDays) send(t *testing.T, ls labels.Labels, samples []chunk.Sample) 
 func (d *sealDays) changeSealed(t *testing.T) {
 	t.Helper()
 	from := d.start + d.rng.Int64N(d.end-d.start)
-	to, deleted := from+d.rng.Int64N(3*hour), labels.MustNewMatcher(labels.MatchEqual, "instance", "2")
+	to, deleted := from+d.rng.Int64N(3*Hour), labels.MustNewMatcher(labels.MatchEqual, "instance", "2")
 	for i, late := range d.late {
 		s := &d.series[i]
 		if len(late) > 0 {
@@ -190,7 +191,7 @@ func (d *sealDays) changeSealed(t *testing.T) {
 			s.Samples = slices.Delete(s.Samples, testpromql.FirstFrom(s.Samples, from), testpromql.FirstFrom(s.Samples, to+1))
 		}
 	}
-	d.mustDelete(t, from, to, deleted)
+	d.MustDelete(t, from, to, deleted)
 	d.awaitKeeper(t)
 }
 

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"errors"
@@ -11,22 +11,23 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
 // hangingSeal is a rig with a bucket whose seal does not end, and a clock to set.
-func hangingSeal(t *testing.T) (r *rig, k *keeper, passed *atomic.Int64) {
+func hangingSeal(t *testing.T) (r *Rig, k *Keeper, passed *atomic.Int64) {
 	t.Helper()
-	r = newRig(t)
-	k = r.keep(t)
+	r = NewRig(t)
+	k = r.Keep(t)
 	passed = new(atomic.Int64)
-	r.now = func() time.Time { return now.Add(time.Duration(passed.Load())) }
-	k.stop("judge", true)
-	r.askForSeal(t, at(-3600))
+	r.Now = func() time.Time { return Now.Add(time.Duration(passed.Load())) }
+	k.Hold("judge", true)
+	r.AskForSeal(t, At(-3600))
 	testwait.For(t, "the shards to be sealed in their logs", func() bool {
-		return !slices.ContainsFunc(r.client.Map().Bucket(1, at(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
+		return !slices.ContainsFunc(r.Client.Map().Bucket(1, At(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
 	})
 	return r, k, passed
 }
@@ -36,17 +37,17 @@ func hangingSeal(t *testing.T) (r *rig, k *keeper, passed *atomic.Int64) {
 func TestProtocol15ALongSealHoldsUpNoFreshSamples(t *testing.T) {
 	r, k, passed := hangingSeal(t)
 	l := labels.FromStrings("__name__", "m")
-	late := metric{l, []float{{at(-3600), 1}}}
+	late := Metric{l, []Float{{At(-3600), 1}}}
 	type answer struct {
 		result wire.WriteResult
 		err    error
 	}
 	first := make(chan answer, 1)
 	go func() {
-		result, err := r.Append(t.Context(), r.tenant, (&sent{metrics: []metric{{l, []float{{at(-3500), 2}, {at(0), 3}}}}}).request())
+		result, err := r.Append(t.Context(), r.Tenant, (&Sent{Metrics: []Metric{{l, []Float{{At(-3500), 2}, {At(0), 3}}}}}).Request())
 		first <- answer{result, err}
 	}()
-	tries := func() float64 { return r.metric(t, "retries_total") }
+	tries := func() float64 { return r.MetricValue(t, "retries_total") }
 	testwait.For(t, "a few tries", func() bool { return tries() > 2 })
 	passed.Store(int64(3 * time.Second))
 	a := <-first
@@ -55,33 +56,33 @@ func TestProtocol15ALongSealHoldsUpNoFreshSamples(t *testing.T) {
 	}
 
 	before := tries()
-	if _, _, err := r.write(t, metric{l, []float{{at(-3500), 2}, {at(1), 4}}}); quorate.KindOf(err) != quorate.Invalid || tries() != before+1 {
+	if _, _, err := r.Write(t, Metric{l, []Float{{At(-3500), 2}, {At(1), 4}}}); quorate.KindOf(err) != quorate.Invalid || tries() != before+1 {
 		t.Errorf("the next request got %v after %v tries; want it refused without waiting again", err, tries()-before)
 	}
-	backfill := (&sent{metrics: []metric{late, {l, []float{{at(2), 5}}}}}).request()
+	backfill := (&Sent{Metrics: []Metric{late, {l, []Float{{At(2), 5}}}}}).Request()
 	backfill.Backfill = true
-	for name, in := range map[string]*wire.WriteRequest{"late samples alone": (&sent{metrics: []metric{late}}).request(), "an import": backfill} {
-		result, err := r.Append(t.Context(), r.tenant, in)
+	for name, in := range map[string]*wire.WriteRequest{"late samples alone": (&Sent{Metrics: []Metric{late}}).Request(), "an import": backfill} {
+		result, err := r.Append(t.Context(), r.Tenant, in)
 		var e *quorate.Error
 		if !errors.As(err, &e) || e.Kind != quorate.Unavailable || e.RetryAfter != 5*time.Second || result.Refused != 0 {
 			t.Errorf("%s: got %+v, %v; want Unavailable, with a time to retry after", name, result, err)
 		}
 	}
-	k.stop("judge", false)
-	r.do(t)
+	k.Hold("judge", false)
+	r.TouchMap(t)
 	testwait.For(t, "the end of the seal", func() bool {
-		_, _, err := r.write(t, late)
+		_, _, err := r.Write(t, late)
 		return err == nil
 	})
-	expect(t, r.read(t, named("m")), `{__name__="m"}: -3600=1 0=3 1=4 2=5`)
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 0=3 1=4 2=5`)
 }
 
 func TestAnExemplarWaitsForNoSeal(t *testing.T) {
 	r, _, _ := hangingSeal(t)
-	in := (&sent{metrics: []metric{{labels.FromStrings("__name__", "m"), []float{{at(0), 1}}}}}).request()
-	in.Exemplars = []wire.RequestExemplar{{Timestamp: at(-3600)}, {Timestamp: at(0)}}
+	in := (&Sent{Metrics: []Metric{{labels.FromStrings("__name__", "m"), []Float{{At(0), 1}}}}}).Request()
+	in.Exemplars = []wire.RequestExemplar{{Timestamp: At(-3600)}, {Timestamp: At(0)}}
 	in.Series[0].ExemplarEnd = 2
-	result, err := r.Append(t.Context(), r.tenant, in)
+	result, err := r.Append(t.Context(), r.Tenant, in)
 	if err != nil || result.Floats != 1 || result.Exemplars != 1 || result.RefusedExemplars != 1 {
 		t.Errorf("got %+v, %v; want the late exemplar alone left out", result, err)
 	}

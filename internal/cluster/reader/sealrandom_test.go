@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/testing/testhistograms"
 	"github.com/quorate/quorate/internal/testing/testpromql"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -68,7 +69,7 @@ func (d *sealDays) deltas(name string) (all []chunk.Sample) {
 			s.ST = scrapes[i-1].T + rng.Int64N(lag)
 		}
 		if strings.HasPrefix(name, "overlapping") && rng.IntN(calm) == 0 {
-			s.ST -= pick[int64](rng, 3, sealInterval, hour)
+			s.ST -= pick[int64](rng, 3, sealInterval, Hour)
 		}
 		switch {
 		case strings.HasPrefix(name, "sparse") && i > 0 && rng.IntN(kept) > 0:
@@ -139,12 +140,12 @@ func (d *sealDays) histograms(name string) []chunk.Sample {
 func (d *sealDays) query() startsQuery {
 	rng := d.rng
 	name := pick(rng, slices.Concat(floatDeltas, floatCounters, deltaHistograms, deltaHistograms, nativeHistograms)...)
-	q := query{text: d.expression(name), step: pick(rng, 60_000, sealInterval, 1_234_567, hour, pick(rng, 6*hour, sealDay))}
+	q := query{text: d.expression(name), step: pick(rng, 60_000, sealInterval, 1_234_567, Hour, pick(rng, 6*Hour, sealDay))}
 	near := pick(rng, d.start+rng.Int64N(d.end-d.start), d.start+sealDay*(1+rng.Int64N(3)))
 	if s := d.series[slices.IndexFunc(d.series, func(s testpromql.Series) bool { return s.Metric.Get("__name__") == name })].Samples; len(s) > 0 {
 		near = pick(rng, near, near, near, pick(rng, s...).T, pick(rng, s...).T, s[0].T)
 	}
-	q.end = near + pick(rng, 0, 0, -1, rng.Int64N(hour/2))
+	q.end = near + pick(rng, 0, 0, -1, rng.Int64N(Hour/2))
 	q.start = q.end - q.step*pick(rng, 0, rng.Int64N(4), rng.Int64N(12))
 	if rng.IntN(60) == 0 {
 		q.text, q.start = name+"[20m]", q.end

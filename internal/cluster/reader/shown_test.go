@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -15,10 +15,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/tenant/retention"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
@@ -27,51 +29,51 @@ import (
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-func (r *rig) retain(t testing.TB, general time.Duration, texts ...string) {
+func retain(t testing.TB, r *Rig, general time.Duration, texts ...string) {
 	t.Helper()
-	r.useNewestFormat(t)
+	useNewestFormat(t, r)
 	filters, err := retention.ParseFilters(texts)
 	require.NoError(t, err)
-	command := clusterstate.SetRetention{Tenant: r.tenant, Retention: &general, Filters: &filters, Term: 1, Now: now.UnixMilli()}
-	answer, err := r.leader.Propose(t.Context(), clusterstate.AppendCommand(nil, command, quorate.NewestFormat.Versions().Metadata))
+	command := clusterstate.SetRetention{Tenant: r.Tenant, Retention: &general, Filters: &filters, Term: 1, Now: Now.UnixMilli()}
+	answer, err := r.Leader.Propose(t.Context(), clusterstate.AppendCommand(nil, command, quorate.NewestFormat.Versions().Metadata))
 	require.NoError(t, err)
 	require.IsType(t, metasvc.TenantResult{}, answer)
 	testwait.For(t, "the filters in the map", func() bool {
-		record, _, err := r.meta.TenantMap(t.Context(), r.tenant)
+		record, _, err := r.Live.TenantMap(t.Context(), r.Tenant)
 		return err == nil && record.Retention == general && slices.Equal(record.RetentionFilters, filters)
 	})
 }
 
 // metricsByRead returns the metrics that each kind of read finds in the bucket of a time, a day ago.
-func (r *rig) metricsByRead(t *testing.T, ts int64) map[string][]string {
+func metricsByRead(t *testing.T, r *Rig, ts int64) map[string][]string {
 	t.Helper()
 	ctx, all, found := t.Context(), labels.MustNewMatcher(labels.MatchNotEqual, "job", ""), make(map[string][]string)
 	add := func(read string, series labels.Labels) { found[read] = append(found[read], series.Get("__name__")) }
 
-	chunks, err := r.ChunkQuerier(ctx, r.tenant, ts, ts)
+	chunks, err := r.ChunkQuerier(ctx, r.Tenant, ts, ts)
 	require.NoError(t, err)
 	defer chunks.Close()
 	for set := chunks.Select(ctx, true, nil, all); set.Next(); {
 		add("chunks", set.At().Labels())
 	}
-	lists := variable{start: ts - hour, end: ts + hour}.open(queryctx.ForLists(ctx), t, r)
+	lists := variable{start: ts - Hour, end: ts + Hour}.open(queryctx.ForLists(ctx), t, r)
 	defer lists.Close()
 	found["values"], _, err = lists.LabelValues(ctx, "__name__", nil)
 	require.NoError(t, err)
 
-	exemplars, err := r.ExemplarQuerier(ctx, r.tenant)
+	exemplars, err := r.ExemplarQuerier(ctx, r.Tenant)
 	require.NoError(t, err)
 	results, err := exemplars.Select(ts, ts, []*labels.Matcher{all})
 	require.NoError(t, err)
 	for _, one := range results {
 		add("exemplars", one.SeriesLabels)
 	}
-	families, _, err := r.Metadata(ctx, r.tenant, "")
+	families, _, err := r.Metadata(ctx, r.Tenant, "")
 	require.NoError(t, err)
 	found["metadata"] = slices.Collect(maps.Keys(families))
 
-	for _, s := range r.client.Map().Bucket(1, ts).Sets {
-		q, err := r.ReadSet(ctx, r.tenant, s.ID, tsdbshard.TimeSpan{Min: math.MinInt64, Max: math.MaxInt64})
+	for _, s := range r.Client.Map().Bucket(1, ts).Sets {
+		q, err := r.ReadSet(ctx, r.Tenant, s.ID, tsdbshard.TimeSpan{Min: math.MinInt64, Max: math.MaxInt64})
 		require.NoError(t, err)
 		for set := q.Select(ctx, true, nil, all); set.Next(); {
 			add("set", set.At().Labels())
@@ -80,7 +82,7 @@ func (r *rig) metricsByRead(t *testing.T, ts int64) map[string][]string {
 		if s.Sealed != nil {
 			continue
 		}
-		part, err := r.ReadLog(ctx, r.tenant, s.ID, 0)
+		part, err := r.ReadLog(ctx, r.Tenant, s.ID, 0)
 		require.NoError(t, err)
 		for _, b := range part.Batches {
 			require.Len(t, b.ExemplarValues, len(b.Values))
@@ -95,61 +97,61 @@ func (r *rig) metricsByRead(t *testing.T, ts int64) map[string][]string {
 func TestProtocol47EveryReadHidesExpiredSeries(t *testing.T) {
 	t.Parallel()
 	for _, others := range []int{0, 2} {
-		r, ts := newRigOf(t, others), at(-24*3600)
-		r.plan(t, ts/hour*hour)
-		r.keep(t)
-		s := new(sent)
+		r, ts := NewRigOf(t, others), At(-24*3600)
+		r.Plan(t, ts/Hour*Hour)
+		r.Keep(t)
+		s := new(Sent)
 		for _, name := range "abcde" {
-			s.metrics = append(s.metrics, metric{labels.FromStrings("__name__", string(name), "job", string(name)), []float{{ts, float64(name)}}})
+			s.Metrics = append(s.Metrics, Metric{labels.FromStrings("__name__", string(name), "job", string(name)), []Float{{ts, float64(name)}}})
 		}
-		in := s.request()
+		in := s.Request()
 		for i, name := range "abcde" {
 			in.Exemplars = append(in.Exemplars, wire.RequestExemplar{Timestamp: ts, Value: 1})
 			in.Series[i].ExemplarEnd = uint32(i + 1)
 			in.Metadata = append(in.Metadata, wire.Metadata{Family: string(name), Type: "gauge"})
 		}
-		r.now = func() time.Time { return time.UnixMilli(ts) } // metadata goes to the current bucket
-		_, err := r.Append(t.Context(), r.tenant, in)
+		r.Now = func() time.Time { return time.UnixMilli(ts) } // metadata goes to the current bucket
+		_, err := r.Append(t.Context(), r.Tenant, in)
 		require.NoError(t, err)
-		r.now = func() time.Time { return now }
+		r.Now = func() time.Time { return Now }
 
 		reads := []string{"log", "chunks", "values", "exemplars", "metadata", "set"}
 		shows := func(want ...string) {
 			t.Helper()
-			found := r.metricsByRead(t, ts)
+			found := metricsByRead(t, r, ts)
 			for _, read := range reads {
 				require.ElementsMatch(t, want, found[read], read)
 			}
-			_, before, _, err := r.CountSeries(t.Context(), r.tenant, cardinality.Question{Limit: 9})
+			_, before, _, err := r.CountSeries(t.Context(), r.Tenant, cardinality.Question{Limit: 9})
 			require.NoError(t, err)
 			require.True(t, before == nil && want == nil || int(before.NumSeries) == len(want), "counted %+v", before)
 		}
 		for _, sealed := range []bool{false, true} {
 			if sealed {
-				r.seal(t, ts)
+				r.Seal(t, ts)
 				reads = reads[1:]
 			}
-			r.retain(t, 0, `{job=~"a|b|c"}:1h`, `b:2d`)
+			retain(t, r, 0, `{job=~"a|b|c"}:1h`, `b:2d`)
 			shows("b", "d", "e")
-			r.retain(t, time.Hour, `{job=~"[ad]"}:2d`, `d:2h`)
+			retain(t, r, time.Hour, `{job=~"[ad]"}:2d`, `d:2h`)
 			shows("a", "d")
-			r.retain(t, time.Hour, `a:2h`)
+			retain(t, r, time.Hour, `a:2h`)
 			shows()
-			r.retain(t, 0)
+			retain(t, r, 0)
 			shows("a", "b", "c", "d", "e")
 		}
-		r.retain(t, time.Hour, `a:2h`)
-		r.mustDelete(t, ts, ts, named("a"))
-		r.retain(t, 0)
-		require.ElementsMatch(t, []string{"b", "c", "d", "e"}, r.metricsByRead(t, ts)["set"])
+		retain(t, r, time.Hour, `a:2h`)
+		r.MustDelete(t, ts, ts, Named("a"))
+		retain(t, r, 0)
+		require.ElementsMatch(t, []string{"b", "c", "d", "e"}, metricsByRead(t, r, ts)["set"])
 	}
 }
 
 // The engine's answers come from a twin in which the expired samples are deleted.
 func TestProtocol47KernelsEqualPrometheusEngineWithoutExpiredSeries(t *testing.T) {
 	t.Parallel()
-	h := newLongHistory(t, newRigOf(t, 2), rand.New(rand.NewPCG(testsize.Seed(t, 47), 1)))
-	twin := newLongHistory(t, newRig(t), rand.New(rand.NewPCG(testsize.Seed(t, 47), 1)))
+	h := newLongHistory(t, NewRigOf(t, 2), rand.New(rand.NewPCG(testsize.Seed(t, 47), 1)))
+	twin := newLongHistory(t, NewRig(t), rand.New(rand.NewPCG(testsize.Seed(t, 47), 1)))
 	for _, one := range []*longHistory{h, twin} {
 		one.sealMost(t)
 		one.addLate(t)
@@ -158,15 +160,15 @@ func TestProtocol47KernelsEqualPrometheusEngineWithoutExpiredSeries(t *testing.T
 	queries := make([]query, 60)
 	for i := range queries {
 		queries[i] = h.longQuery()
-		with.run(t.Context(), t, h.rig, queries[i]) // fills the caches
+		with.run(t.Context(), t, h.Rig, queries[i]) // fills the caches
 	}
-	h.retain(t, 6*time.Hour, `{job=~"[01]"}:3h`, `n:1d`)
-	notN, fullHour := labels.MustNewMatcher(labels.MatchNotEqual, "__name__", "n"), now.Truncate(time.Hour).UnixMilli()
-	twin.mustDelete(t, twin.start, fullHour-6*hour-1, notN)
-	twin.mustDelete(t, twin.start, fullHour-3*hour-1, notN, labels.MustNewMatcher(labels.MatchRegexp, "job", "0|1"))
+	retain(t, h.Rig, 6*time.Hour, `{job=~"[01]"}:3h`, `n:1d`)
+	notN, fullHour := labels.MustNewMatcher(labels.MatchNotEqual, "__name__", "n"), Now.Truncate(time.Hour).UnixMilli()
+	twin.MustDelete(t, twin.start, fullHour-6*Hour-1, notN)
+	twin.MustDelete(t, twin.start, fullHour-3*Hour-1, notN, labels.MustNewMatcher(labels.MatchRegexp, "job", "0|1"))
 	seen := agreement{uncounted: true}
 	for _, q := range queries {
-		seen.compare(t, q, with.run(t.Context(), t, h.rig, q), q.run(t.Context(), t, twin.rig, without))
+		seen.compare(t, q, with.run(t.Context(), t, h.Rig, q), q.run(t.Context(), t, twin.Rig, without))
 	}
 	require.Greater(t, seen.values, 200)
 }
@@ -174,23 +176,23 @@ func TestProtocol47KernelsEqualPrometheusEngineWithoutExpiredSeries(t *testing.T
 // BenchmarkKeptSeries reads the same 20 series of 100 sealed sets that are not purged yet.
 func BenchmarkKeptSeries(b *testing.B) {
 	const buckets = 50
-	r, end := newRig(b), now.Truncate(time.Hour).UnixMilli()-2*hour
-	r.keep(b)
-	for from := end - buckets*hour; from < end; from += hour {
-		r.plan(b, from)
-		all := make([]metric, 400)
+	r, end := NewRig(b), Now.Truncate(time.Hour).UnixMilli()-2*Hour
+	r.Keep(b)
+	for from := end - buckets*Hour; from < end; from += Hour {
+		r.Plan(b, from)
+		all := make([]Metric, 400)
 		for i := range all {
-			all[i] = metric{labels.FromStrings("__name__", fmt.Sprint("m", i%20), "team", fmt.Sprint(i%20, "-a"), "inst", fmt.Sprint(i)), []float{{from + 1, 1}, {from + 9, 2}}}
+			all[i] = Metric{labels.FromStrings("__name__", fmt.Sprint("m", i%20), "team", fmt.Sprint(i%20, "-a"), "inst", fmt.Sprint(i)), []Float{{from + 1, 1}, {from + 9, 2}}}
 		}
-		r.mustWrite(b, all...)
-		r.seal(b, from)
+		r.MustWrite(b, all...)
+		r.Seal(b, from)
 	}
-	plan := &kernel.Plan{Matchers: []*labels.Matcher{named("m7")}, Start: end, End: end, Step: 1, Function: kernel.Rate, Window: buckets * hour}
+	plan := &kernel.Plan{Matchers: []*labels.Matcher{Named("m7")}, Start: end, End: end, Step: 1, Function: kernel.Rate, Window: buckets * Hour}
 	run := func(filters string) {
 		for cache, ctx := range map[string]context.Context{"cached": b.Context(), "uncached": queryctx.WithoutCache(b.Context())} {
 			b.Run(filters+"/"+cache, func(b *testing.B) {
 				for b.Loop() {
-					q := variable{start: end - buckets*hour, end: end}.open(ctx, b, r).(*querier)
+					q := variable{start: end - buckets*Hour, end: end}.open(ctx, b, r).(*reader.Querier)
 					answer, err := q.Evaluate(ctx, plan, kernel.Room{MaxValues: 1e6})
 					require.NoError(b, err)
 					require.Len(b, answer.Series, 20)
@@ -200,8 +202,8 @@ func BenchmarkKeptSeries(b *testing.B) {
 		}
 	}
 	run("no filter")
-	r.retain(b, time.Hour, `{__name__=~"m7.*"}:1y`, `{inst=~".*99"}:1y`)
+	retain(b, r, time.Hour, `{__name__=~"m7.*"}:1y`, `{inst=~".*99"}:1y`)
 	run("kept by name")
-	r.retain(b, time.Hour, `{team=~"7-.*"}:1y`, `{inst=~".*99"}:1y`)
+	retain(b, r, time.Hour, `{team=~"7-.*"}:1y`, `{inst=~".*99"}:1y`)
 	run("kept by label")
 }

@@ -1,6 +1,6 @@
 //go:build !skipslow
 
-package reader
+package reader_test
 
 import (
 	"maps"
@@ -27,9 +27,9 @@ func TestProtocol25KernelsEqualPrometheusEngine(t *testing.T) {
 			for range h.queries {
 				q := h.randomQuery()
 				plain := queryctx.WithoutCache(t.Context())
-				stored := q.run(plain, t, h.rig, without)
-				engines.compare(t, q, stored, q.over(plain, t, promql.ForTenant(h.model, h.tenant), without))
-				kernels.compare(t, q, with.run(plain, t, h.rig, q), stored)
+				stored := q.run(plain, t, h.Rig, without)
+				engines.compare(t, q, stored, q.over(plain, t, promql.ForTenant(h.model, h.Tenant), without))
+				kernels.compare(t, q, with.run(plain, t, h.Rig, q), stored)
 			}
 		}
 	})

@@ -1,10 +1,11 @@
-package reader
+package reader_test
 
 import (
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -18,28 +19,28 @@ func respell(in *wire.WriteRequest, spelling uint64) *wire.WriteRequest {
 }
 
 func TestASeriesInSeveralSpellingsIsOneSeries(t *testing.T) {
-	r := newRig(t)
+	r := NewRig(t)
 	l := labels.FromStrings("__name__", "m", "job", "a")
-	send := func(spelling uint64, metrics ...metric) wire.WriteResult {
-		s := &sent{metrics: metrics}
-		result, err := r.Append(t.Context(), r.tenant, respell(s.request(), spelling))
+	send := func(spelling uint64, metrics ...Metric) wire.WriteResult {
+		s := &Sent{Metrics: metrics}
+		result, err := r.Append(t.Context(), r.Tenant, respell(s.Request(), spelling))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return result
 	}
 	// Twice in one request, over two buckets, before any set knows the series.
-	send(0, metric{l, []float{{at(-3600), 1}, {at(-40), 2}}}, metric{l, []float{{at(-3590), 3}, {at(-30), 4}}})
-	send(7, metric{l, []float{{at(-20), 5}}}, metric{l, []float{{at(-10), 6}}})
+	send(0, Metric{l, []Float{{At(-3600), 1}, {At(-40), 2}}}, Metric{l, []Float{{At(-3590), 3}, {At(-30), 4}}})
+	send(7, Metric{l, []Float{{At(-20), 5}}}, Metric{l, []Float{{At(-10), 6}}})
 	for spelling := range uint64(10) { // known by now, or not
-		if got := send(spelling, metric{l, []float{{at(-10), 6}}}); got.Duplicates != 1 {
+		if got := send(spelling, Metric{l, []Float{{At(-10), 6}}}); got.Duplicates != 1 {
 			t.Errorf("spelling %d: got %+v, want a duplicate", spelling, got)
 		}
 	}
-	expect(t, r.read(t, named("m")), `{__name__="m", job="a"}: -3600=1 -3590=3 -40=2 -30=4 -20=5 -10=6`)
+	Expect(t, r.Read(t, Named("m")), `{__name__="m", job="a"}: -3600=1 -3590=3 -40=2 -30=4 -20=5 -10=6`)
 	series := 0
-	for _, set := range r.client.Map().Bucket(1, at(0)).Sets {
-		replica, err := r.replicas.Get(set.ID)
+	for _, set := range r.Client.Map().Bucket(1, At(0)).Sets {
+		replica, err := r.Replicas.Get(set.ID)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +48,7 @@ func TestASeriesInSeveralSpellingsIsOneSeries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		series += int(v.Tenant(r.tenant).NumSeries())
+		series += int(v.Tenant(r.Tenant).NumSeries())
 		v.Close()
 	}
 	if series != 1 {

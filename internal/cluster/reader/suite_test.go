@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"context"
@@ -21,10 +21,13 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/layer"
+	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/cluster/remoteread"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/testing/suitestore"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -97,7 +100,9 @@ type suiteStore struct {
 	way suiteWay
 
 	// front asks and home has the views, where the way is remote.
-	front   *Reader
+	front   *reader.Reader
+	engine  *layer.Engine   // of front
+	peers   nodeproto.Peers // of front
 	home    quorate.NodeID
 	offered chan replicas.View // the view that home pins next
 
@@ -109,11 +114,12 @@ type suiteStore struct {
 func newSuiteStore(t *testing.T, way suiteWay) *suiteStore {
 	t.Helper()
 	s := &suiteStore{t: t, way: way, tenants: map[quorate.TenantID]*suiteTenant{}}
-	n := newNetwork(t)
+	n := NewNetwork(t)
 	s.home, s.offered = metatest.Node("home", 1), make(chan replicas.View, 1)
-	s.front = New(Config{Router: router.New(router.Config{Peers: n.port(metatest.Node("front", 1))}), Engine: newEngine(io.Discard, nil)})
-	server := remoteread.NewServer(remoteread.Config{Replicas: s, Engine: newEngine(io.Discard, nil), MaxBytes: s.front.MaxRemoteBytes})
-	server.Register(n.port(s.home))
+	s.engine, s.peers = NewEngine(io.Discard, nil), n.Port(metatest.Node("front", 1))
+	s.front = reader.New(reader.Config{Router: router.New(router.Config{Peers: s.peers}), Engine: s.engine})
+	server := remoteread.NewServer(remoteread.Config{Replicas: s, Engine: NewEngine(io.Discard, nil), MaxBytes: s.front.MaxRemoteBytes})
+	server.Register(n.Port(s.home))
 	t.Cleanup(server.Close)
 	return s
 }
@@ -124,19 +130,19 @@ func (s *suiteStore) Pin(context.Context, quorate.ReplicaSetID, replicas.PinMode
 }
 
 // layer returns a view as a query has it.
-func (s *suiteStore) layer(p *pinned, view replicas.View) (layer.Layer, error) {
+func (s *suiteStore) layer(q *reader.Querier, view replicas.View) (layer.Layer, error) {
 	if !s.way.remote {
-		return s.front.engine.Open(view), nil
+		return s.engine.Open(view), nil
 	}
 	ctx, cancel := context.WithCancel(s.t.Context())
-	p.addStream(cancel)
+	q.AddStream(cancel)
 	s.offered <- view
-	next, err := remoteread.Pin(ctx, s.front.router.Peers(), s.home, []remoteread.PinSet{{Mode: replicas.PinConfirmed}})
+	next, err := remoteread.Pin(ctx, s.peers, s.home, []remoteread.PinSet{{Mode: replicas.PinConfirmed}})
 	if err != nil {
 		return nil, err
 	}
 	answer, err := next()
-	return remoteread.NewLayer(s.front.router.Peers(), s.home, new(metasvc.ReplicaSet), answer.View, quorate.NewestFormat, &p.remoteBytes), err
+	return remoteread.NewLayer(s.peers, s.home, new(metasvc.ReplicaSet), answer.View, quorate.NewestFormat, q.RemoteBytes()), err
 }
 
 type suiteTenant struct {
@@ -351,10 +357,6 @@ func (s *suiteStore) Querier(ctx context.Context, tenant quorate.TenantID, mint,
 			return nil, err
 		}
 	}
-	p := &pinned{shards: make([]pinnedShard, 1)}
-	p.remoteBytes.Reset(1 << 30)
-	shard := &p.shards[0]
-	shard.oldest, shard.times = -1<<62, quorate.Forever
 	var base replicas.View
 	var err error
 	if s.way.open {
@@ -365,7 +367,9 @@ func (s *suiteStore) Querier(ctx context.Context, tenant quorate.TenantID, mint,
 	if err != nil {
 		return nil, err
 	}
-	if shard.base, err = s.layer(p, base); err != nil {
+	q := s.front.EmptyQuerier(tenant, mint, maxt)
+	var below, above layer.Layer
+	if below, err = s.layer(q, base); err != nil {
 		return nil, err
 	}
 	if t.overlay != nil {
@@ -373,11 +377,12 @@ func (s *suiteStore) Querier(ctx context.Context, tenant quorate.TenantID, mint,
 		if err != nil {
 			return nil, err
 		}
-		if shard.overlay, err = s.layer(p, overlay); err != nil {
+		if above, err = s.layer(q, overlay); err != nil {
 			return nil, err
 		}
 	}
-	return &querier{pinned: p, tenant: tenant, reader: s.front, mint: mint, maxt: maxt}, nil
+	q.AddShard(below, above)
+	return q, nil
 }
 
 func (s *suiteStore) ChunkQuerier(context.Context, quorate.TenantID, int64, int64) (storage.ChunkQuerier, error) {

@@ -1,4 +1,4 @@
-package reader
+package reader_test
 
 import (
 	"testing"
@@ -7,31 +7,32 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
+	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/metasvc"
 )
 
 // A name that was given up and is taken again names another tenant: the same sample
 // is no duplicate there, another value no conflict, and no ref is still good.
 func TestProtocol1ATenantCreatedAgainHasNothingOfTheOldOne(t *testing.T) {
-	r := newRig(t)
+	r := NewRig(t)
 	l := labels.FromStrings("__name__", "m")
-	r.mustWrite(t, metric{l, []float{{at(-10), 1}, {at(-5), 1}}})
-	old := r.tenant
-	r.leader.do(t, metasvc.DeleteTenant{Tenant: old})
-	r.tenant = r.leader.do(t, metasvc.CreateTenant{Name: "team", Policy: 1}).(metasvc.TenantResult).Tenant
-	if r.tenant == old {
+	r.MustWrite(t, Metric{l, []Float{{At(-10), 1}, {At(-5), 1}}})
+	old := r.Tenant
+	r.Leader.Do(t, metasvc.DeleteTenant{Tenant: old})
+	r.Tenant = r.Leader.Do(t, metasvc.CreateTenant{Name: "team", Policy: 1}).(metasvc.TenantResult).Tenant
+	if r.Tenant == old {
 		t.Fatalf("tenant number %v is used again", old)
 	}
-	if err := r.client.ConfirmMap(t.Context()); err != nil {
+	if err := r.Client.ConfirmMap(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, r.read(t, named("m")))
-	result, s, err := r.write(t, metric{l, []float{{at(-10), 1}, {at(-5), 2}}})
-	if err != nil || result.Floats != 2 || result.Duplicates != 0 || s.parsed != 1 {
-		t.Errorf("got %+v, %v, and labels were parsed %d times; want two new samples of a new series", result, err, s.parsed)
+	Expect(t, r.Read(t, Named("m")))
+	result, s, err := r.Write(t, Metric{l, []Float{{At(-10), 1}, {At(-5), 2}}})
+	if err != nil || result.Floats != 2 || result.Duplicates != 0 || s.Parsed != 1 {
+		t.Errorf("got %+v, %v, and labels were parsed %d times; want two new samples of a new series", result, err, s.Parsed)
 	}
-	expect(t, r.read(t, named("m")), `{__name__="m"}: -10=1 -5=2`)
-	if _, err := r.Querier(t.Context(), old, at(-20), at(0)); quorate.KindOf(err) != quorate.NotFound {
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -10=1 -5=2`)
+	if _, err := r.Querier(t.Context(), old, At(-20), At(0)); quorate.KindOf(err) != quorate.NotFound {
 		t.Errorf("a query of the tenant that is gone got %v", err)
 	}
 }
@@ -39,24 +40,24 @@ func TestProtocol1ATenantCreatedAgainHasNothingOfTheOldOne(t *testing.T) {
 // A tenant that moves to another policy writes each sample by the policy of its time
 // and reads those of all.
 func TestProtocol11ReadsGoToEveryPolicyOfTheirWindow(t *testing.T) {
-	r := newRig(t)
-	end := now.Truncate(time.Hour).UnixMilli() + 2*hour // of the last bucket that is planned
+	r := NewRig(t)
+	end := Now.Truncate(time.Hour).UnixMilli() + 2*Hour // of the last bucket that is planned
 	policy := metasvc.DefaultPolicy()
 	policy.Name, policy.Span = "second", time.Hour
-	second := r.leader.do(t, metasvc.CreatePolicy{Policy: policy}).(metasvc.PolicyResult).Policy
-	r.leader.do(t, metasvc.MoveTenant{Tenant: r.tenant, Policy: second, From: end})
+	second := r.Leader.Do(t, metasvc.CreatePolicy{Policy: policy}).(metasvc.PolicyResult).Policy
+	r.Leader.Do(t, metasvc.MoveTenant{Tenant: r.Tenant, Policy: second, From: end})
 	for _, policy := range []quorate.PolicyID{1, second} {
-		r.planUnder(t, policy, quorate.TimeRange{Start: end, End: end + hour})
+		r.PlanUnder(t, policy, quorate.TimeRange{Start: end, End: end + Hour})
 	}
-	r.turnTo("14:05:00")
-	l, moved := labels.FromStrings("__name__", "m"), (end-now.UnixMilli())/1000
-	r.mustWrite(t, metric{l, []float{{at(moved - 1), 1}, {at(moved), 2}}})
-	expect(t, r.read(t, named("m")), `{__name__="m"}: 5399=1 5400=2`)
+	r.TurnTo("14:05:00")
+	l, moved := labels.FromStrings("__name__", "m"), (end-Now.UnixMilli())/1000
+	r.MustWrite(t, Metric{l, []Float{{At(moved - 1), 1}, {At(moved), 2}}})
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: 5399=1 5400=2`)
 	for policy, want := range map[quorate.PolicyID]uint64{1: 0, second: 1} {
 		series := uint64(0)
-		for _, b := range r.client.Map().BucketsOverlapping(policy, end, end) {
+		for _, b := range r.Client.Map().BucketsOverlapping(policy, end, end) {
 			for _, set := range b.Sets {
-				replica, err := r.replicas.Get(set.ID)
+				replica, err := r.Replicas.Get(set.ID)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -64,7 +65,7 @@ func TestProtocol11ReadsGoToEveryPolicyOfTheirWindow(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				series += view.Tenant(r.tenant).NumSeries()
+				series += view.Tenant(r.Tenant).NumSeries()
 				view.Close()
 			}
 		}
@@ -77,13 +78,13 @@ func TestProtocol11ReadsGoToEveryPolicyOfTheirWindow(t *testing.T) {
 // Variables of a dashboard offer nothing of a time without samples.
 func TestATimeWithoutSamplesHasNoLabels(t *testing.T) {
 	for _, others := range []int{0, 2} {
-		r := newRigOf(t, others)
-		r.mustWrite(t, metric{labels.FromStrings("__name__", "m", "pod", "a"), []float{{at(-600), 1}, {at(-300), 1}}})
+		r := NewRigOf(t, others)
+		r.MustWrite(t, Metric{labels.FromStrings("__name__", "m", "pod", "a"), []Float{{At(-600), 1}, {At(-300), 1}}})
 		for _, tc := range []struct {
 			start, end int64
 			want       int
-		}{{at(-700), at(-650), 0}, {at(-700), at(-600), 1}, {at(-300), at(0), 1}, {at(-299), at(0), 0}} {
-			q, err := r.Querier(t.Context(), r.tenant, tc.start, tc.end)
+		}{{At(-700), At(-650), 0}, {At(-700), At(-600), 1}, {At(-300), At(0), 1}, {At(-299), At(0), 0}} {
+			q, err := r.Querier(t.Context(), r.Tenant, tc.start, tc.end)
 			if err != nil {
 				t.Fatal(err)
 			}

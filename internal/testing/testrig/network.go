@@ -1,4 +1,4 @@
-package reader
+package testrig
 
 import (
 	"bytes"
@@ -11,47 +11,46 @@ import (
 	"github.com/quorate/quorate"
 )
 
+// The errors of a Network.
 var (
-	errDown = quorate.Errorf(quorate.Unavailable, "the node cannot be reached")
-	errCut  = quorate.Errorf(quorate.Unavailable, "the connection broke")
+	ErrDown = quorate.Errorf(quorate.Unavailable, "the node cannot be reached")
+	ErrCut  = quorate.Errorf(quorate.Unavailable, "the connection broke")
 )
 
-// network carries what routers of one process say to each other.
-type network struct {
-	t     testing.TB
+// Network carries what the nodes of one process say to each other.
+type Network struct {
 	mu    sync.Mutex
-	ports map[quorate.NodeID]*port
+	ports map[quorate.NodeID]*Port
 	// calls counts requests by method.
 	calls map[string]int
-	// harm, if not nil, is asked about each request, with n 0, and each message
-	// n of a stream that goes back: its error is the connection's.
-	harm func(ctx context.Context, to quorate.NodeID, method string, n int) error
-	wait sync.WaitGroup
+	harm  func(ctx context.Context, to quorate.NodeID, method string, n int) error
+	wait  sync.WaitGroup
 }
 
-func newNetwork(t testing.TB) *network {
+// NewNetwork returns a network without nodes. The end of the test waits for its handlers.
+func NewNetwork(t testing.TB) *Network {
 	t.Helper()
-	n := &network{t: t, ports: make(map[quorate.NodeID]*port), calls: make(map[string]int)}
+	n := &Network{ports: make(map[quorate.NodeID]*Port), calls: make(map[string]int)}
 	t.Cleanup(n.wait.Wait)
 	return n
 }
 
-// port is one node's: its Peers, and the Handlers of its router.
-type port struct {
-	network *network
+// Port is one node's nodeproto.Peers and nodeproto.Handlers.
+type Port struct {
+	network *Network
 	node    quorate.NodeID
 	calls   map[string]func(context.Context, quorate.NodeID, []byte) ([]byte, error)
 	streams map[string]func(context.Context, quorate.NodeID, []byte, func([]byte) error) error
 
 	// Guarded by the network's mu. Up is closed when the node goes down.
-	up   chan struct{}
-	down bool
-	// silent cuts off only the messages of Raft. A test harms the requests itself.
+	up     chan struct{}
+	down   bool
 	silent bool
 }
 
-func (n *network) port(node quorate.NodeID) *port {
-	p := &port{
+// Port connects a node.
+func (n *Network) Port(node quorate.NodeID) *Port {
+	p := &Port{
 		network: n, node: node, up: make(chan struct{}),
 		calls:   make(map[string]func(context.Context, quorate.NodeID, []byte) ([]byte, error)),
 		streams: make(map[string]func(context.Context, quorate.NodeID, []byte, func([]byte) error) error),
@@ -62,8 +61,8 @@ func (n *network) port(node quorate.NodeID) *port {
 	return p
 }
 
-// setDown cuts a node off, with all connections to it, or brings it back.
-func (n *network) setDown(node quorate.NodeID, down bool) {
+// SetDown cuts a node off, with all connections to it, or brings it back.
+func (n *Network) SetDown(node quorate.NodeID, down bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := n.ports[node]
@@ -77,14 +76,29 @@ func (n *network) setDown(node quorate.NodeID, down bool) {
 	}
 }
 
-// setHarm changes what is harmed; nil is nothing.
-func (n *network) setHarm(harm func(ctx context.Context, to quorate.NodeID, method string, n int) error) {
+// Silence cuts off only the Raft messages of a node. A test harms its requests with SetHarm.
+func (n *Network) Silence(node quorate.NodeID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.ports[node].silent = true
+}
+
+// IsSilent reports whether Silence was called for a node.
+func (n *Network) IsSilent(node quorate.NodeID) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.ports[node].silent
+}
+
+// SetHarm sets a function whose error becomes the connection's; nil is none. It is asked about each
+// request with n 0, and about each message of the answer with n from 1.
+func (n *Network) SetHarm(harm func(ctx context.Context, to quorate.NodeID, method string, n int) error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.harm = harm
 }
 
-func (n *network) harmed(ctx context.Context, to quorate.NodeID, method string, message int) error {
+func (n *Network) harmed(ctx context.Context, to quorate.NodeID, method string, message int) error {
 	n.mu.Lock()
 	harm := n.harm
 	n.mu.Unlock()
@@ -94,29 +108,29 @@ func (n *network) harmed(ctx context.Context, to quorate.NodeID, method string, 
 	return harm(ctx, to, method, message)
 }
 
-// called returns how many requests of a method there were.
-func (n *network) called(method string) int {
+// Called returns how many requests of a method there were.
+func (n *Network) Called(method string) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.calls[method]
 }
 
 // reach begins a request: up is closed when the node goes down.
-func (n *network) reach(ctx context.Context, from *port, to quorate.NodeID, method string) (p *port, up chan struct{}, err error) {
+func (n *Network) reach(ctx context.Context, from *Port, to quorate.NodeID, method string) (p *Port, up chan struct{}, err error) {
 	n.mu.Lock()
 	n.calls[method]++
 	p = n.ports[to]
 	if p == nil || p.down || from.down {
 		n.mu.Unlock()
-		return nil, nil, errDown
+		return nil, nil, ErrDown
 	}
 	up = p.up
 	n.mu.Unlock()
 	return p, up, n.harmed(ctx, to, method, 0)
 }
 
-// overWire keeps of an error what crosses the wire.
-func overWire(err error) error {
+// OverWire keeps of an error what crosses the wire.
+func OverWire(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return quorate.Errorf(quorate.Unavailable, "remote: %s", err.Error())
 	}
@@ -124,12 +138,12 @@ func overWire(err error) error {
 }
 
 // Handle implements Handlers.
-func (p *port) Handle(method string, h func(context.Context, quorate.NodeID, []byte) ([]byte, error)) {
+func (p *Port) Handle(method string, h func(context.Context, quorate.NodeID, []byte) ([]byte, error)) {
 	p.calls[method] = h
 }
 
 // HandleStream implements Handlers.
-func (p *port) HandleStream(method string, h func(context.Context, quorate.NodeID, []byte, func([]byte) error) error) {
+func (p *Port) HandleStream(method string, h func(context.Context, quorate.NodeID, []byte, func([]byte) error) error) {
 	p.streams[method] = h
 }
 
@@ -148,7 +162,7 @@ func life(ctx context.Context, up chan struct{}) (context.Context, context.Cance
 }
 
 // Call implements Peers.
-func (p *port) Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error) {
+func (p *Port) Call(ctx context.Context, to quorate.NodeID, method string, req []byte) ([]byte, error) {
 	other, up, err := p.network.reach(ctx, p, to, method)
 	if err != nil {
 		return nil, err
@@ -171,18 +185,18 @@ func (p *port) Call(ctx context.Context, to quorate.NodeID, method string, req [
 			return nil, err
 		}
 		if a.err != nil {
-			return nil, overWire(a.err)
+			return nil, OverWire(a.err)
 		}
 		return a.b, nil
 	case <-up:
-		return nil, errCut
+		return nil, ErrCut
 	case <-ctx.Done():
 		return nil, quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
 	}
 }
 
 // Stream implements Peers.
-func (p *port) Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (func() ([]byte, error), error) {
+func (p *Port) Stream(ctx context.Context, to quorate.NodeID, method string, req []byte) (func() ([]byte, error), error) {
 	other, up, err := p.network.reach(ctx, p, to, method)
 	if err != nil {
 		return nil, err
@@ -209,7 +223,7 @@ func (p *port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 		if err == nil {
 			err = io.EOF
 		} else {
-			err = overWire(err)
+			err = OverWire(err)
 		}
 		select {
 		case elements <- element{err: err}:
@@ -238,7 +252,7 @@ func (p *port) Stream(ctx context.Context, to quorate.NodeID, method string, req
 			ended = e.err
 			return e.b, e.err
 		case <-up:
-			ended = errCut
+			ended = ErrCut
 		case <-ctx.Done():
 			ended = quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
 		}

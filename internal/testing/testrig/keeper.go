@@ -1,4 +1,4 @@
-package reader
+package testrig
 
 import (
 	"context"
@@ -18,12 +18,12 @@ import (
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-// keeper does on a rig what the metadata controller and the node's lifecycle
+// Keeper does on a rig what the metadata controller and the node's lifecycle
 // do on a node, whenever the map changes: it forms new sets, makes what is
 // pending effective, seals what somebody asks to be sealed, swaps sealed sets
 // to their files, and takes dropped ones away.
-type keeper struct {
-	rig *rig
+type Keeper struct {
+	rig *Rig
 	// hold keeps it from the step of that name while it is set.
 	mu   sync.Mutex
 	hold map[string]bool
@@ -32,16 +32,16 @@ type keeper struct {
 	effective map[uint64]bool // deletions
 }
 
-// keep starts a keeper, which ends with the test.
-func (r *rig) keep(t testing.TB) *keeper {
+// Keep starts a Keeper, which ends with the test.
+func (r *Rig) Keep(t testing.TB) *Keeper {
 	t.Helper()
-	k := &keeper{rig: r, hold: map[string]bool{}, sealed: map[quorate.ReplicaSetID]*tsdbshard.Sealed{}, effective: map[uint64]bool{}}
+	k := &Keeper{rig: r, hold: map[string]bool{}, sealed: map[quorate.ReplicaSetID]*tsdbshard.Sealed{}, effective: map[uint64]bool{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var done sync.WaitGroup
 	done.Go(func() {
 		var seen *metasvc.Map
 		for {
-			m, err := r.client.AwaitMap(ctx, seen)
+			m, err := r.Client.AwaitMap(ctx, seen)
 			if err != nil {
 				return
 			}
@@ -64,25 +64,26 @@ func (r *rig) keep(t testing.TB) *keeper {
 	return k
 }
 
-// stop keeps the keeper from a step, or lets it go on with the next map.
-func (k *keeper) stop(step string, stopped bool) {
+// Hold keeps the Keeper from a step, or lets it go on with the next map (see Rig.TouchMap).
+// The steps are "form", "effect", "seal", "judge" and "swap".
+func (k *Keeper) Hold(step string, stopped bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.hold[step] = stopped
 }
 
-func (k *keeper) held(step string) bool {
+func (k *Keeper) held(step string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.hold[step]
 }
 
 // do commits a command; what it refuses shows again in the next map.
-func (k *keeper) do(ctx context.Context, c metasvc.Command) {
-	_, _ = k.rig.leader.Propose(ctx, metasvc.EncodeCommand(c))
+func (k *Keeper) do(ctx context.Context, c metasvc.Command) {
+	_, _ = k.rig.Leader.Propose(ctx, metasvc.EncodeCommand(c))
 }
 
-func (k *keeper) step(ctx context.Context, m *metasvc.Map) error {
+func (k *Keeper) step(ctx context.Context, m *metasvc.Map) error {
 	for _, set := range m.Sets() {
 		for _, d := range m.DeletionsOf(set.ID) {
 			if !k.effective[d.ID] && !k.held("effect") {
@@ -97,8 +98,8 @@ func (k *keeper) step(ctx context.Context, m *metasvc.Map) error {
 	return nil
 }
 
-func (k *keeper) keepSet(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet) error {
-	home := k.rig.home(set)
+func (k *Keeper) keepSet(ctx context.Context, m *metasvc.Map, set *metasvc.ReplicaSet) error {
+	home := k.rig.Home(set)
 	replica, err := home.Get(set.ID)
 	here := err == nil
 	switch {
@@ -115,7 +116,7 @@ func (k *keeper) keepSet(ctx context.Context, m *metasvc.Map, set *metasvc.Repli
 			return err
 		}
 		delete(k.sealed, set.ID)
-		return k.rig.client.ReportDropped(ctx, set.ID, set.Members[0].Replica)
+		return k.rig.Client.ReportDropped(ctx, set.ID, set.Members[0].Replica)
 	case set.State == metasvc.ReplicaSetSealed && here && replica.Sealed() == nil:
 		return k.swap(set, replica)
 	case set.Pending && (set.State == metasvc.ReplicaSetOpen || k.sealed[m.Set(set.ID).ID] != nil):
@@ -141,17 +142,17 @@ func (k *keeper) keepSet(ctx context.Context, m *metasvc.Map, set *metasvc.Repli
 }
 
 // horizons are those of tenants with a retention of their own.
-func (k *keeper) horizons() (list []wire.Horizon) {
-	for _, t := range k.rig.client.Tenants() {
+func (k *Keeper) horizons() (list []wire.Horizon) {
+	for _, t := range k.rig.Client.Tenants() {
 		if t.Retention > 0 {
-			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: now.UnixMilli() - t.Retention.Milliseconds()})
+			list = append(list, wire.Horizon{Tenant: t.ID, Oldest: Now.UnixMilli() - t.Retention.Milliseconds()})
 		}
 	}
 	return list
 }
 
 // seal executes the intent and reports what it made of it.
-func (k *keeper) seal(ctx context.Context, set *metasvc.ReplicaSet, replica *replicas.Replica) error {
+func (k *Keeper) seal(ctx context.Context, set *metasvc.ReplicaSet, replica *replicas.Replica) error {
 	command, err := wire.DecodeSeal(set.Sealing().Payload)
 	if err != nil {
 		return err
@@ -181,49 +182,50 @@ func (k *keeper) seal(ctx context.Context, set *metasvc.ReplicaSet, replica *rep
 	if err != nil {
 		return err
 	}
-	cfg := k.rig.shardConfig(set.ID)
+	cfg := k.rig.ShardConfig(set.ID)
 	formats := []quorate.Format{quorate.OldestFormat, quorate.NewestFormat, 10, quorate.NewestFormat} // queries meet all layouts of blocks
 	cfg.Format = func() quorate.Format { return formats[set.ID%4] }
 	file, err := tsdbshard.WriteCanonical(ctx, src, cfg, info.Index)
 	if err != nil {
 		return err
 	}
-	return k.rig.client.ReportSeal(ctx, set.ID, set.Members[0].Replica, metasvc.SealReport{
+	return k.rig.Client.ReportSeal(ctx, set.ID, set.Members[0].Replica, metasvc.SealReport{
 		Intent: info.Seal.Intent, Index: info.Index, Checksum: checksum, File: &file,
 	})
 }
 
 // swap puts the sealed file in the open replica's place.
-func (k *keeper) swap(set *metasvc.ReplicaSet, open *replicas.Replica) error {
+func (k *Keeper) swap(set *metasvc.ReplicaSet, open *replicas.Replica) error {
 	if k.held("swap") {
 		return nil
 	}
-	sealed, err := tsdbshard.OpenSealed(k.rig.shardConfig(set.ID), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+	sealed, err := tsdbshard.OpenSealed(k.rig.ShardConfig(set.ID), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
 	if err != nil {
 		return err
 	}
 	k.sealed[set.ID] = sealed
-	k.rig.home(set).Add(replicas.NewSealed(set.ID, sealed))
+	k.rig.Home(set).Add(replicas.NewSealed(set.ID, sealed))
 	return open.Group().Close()
 }
 
-// seal has the shards of the bucket of a time sealed, with whatever lies over
-// them, and waits until they are.
-func (r *rig) seal(t testing.TB, ts int64) {
+// Seal has the shards of the bucket of a time sealed, with whatever lies over
+// them, and waits until they are. It needs a Keeper.
+func (r *Rig) Seal(t testing.TB, ts int64) {
 	t.Helper()
-	r.askForSeal(t, ts)
+	r.AskForSeal(t, ts)
 	testwait.For(t, "the bucket to be sealed", func() bool {
-		b := r.client.Map().Bucket(1, ts)
+		b := r.Client.Map().Bucket(1, ts)
 		return !slices.ContainsFunc(b.Sets, func(s *metasvc.ReplicaSet) bool {
-			replica, err := r.home(s).Get(s.ID)
+			replica, err := r.Home(s).Get(s.ID)
 			return s.State != metasvc.ReplicaSetSealed || b.Overlays[s.Shard] != nil || err != nil || replica.Sealed() == nil
 		})
 	})
 }
 
-func (r *rig) askForSeal(t testing.TB, ts int64) {
+// AskForSeal is Seal without the wait.
+func (r *Rig) AskForSeal(t testing.TB, ts int64) {
 	t.Helper()
-	b := r.client.Map().Bucket(1, ts)
+	b := r.Client.Map().Bucket(1, ts)
 	var sets []quorate.ReplicaSetID
 	for shard, set := range b.Sets {
 		if over := b.Overlays[shard]; over != nil {
@@ -231,7 +233,7 @@ func (r *rig) askForSeal(t testing.TB, ts int64) {
 		}
 		sets = append(sets, set.ID)
 	}
-	if err := r.client.RequestSeal(t.Context(), sets); err != nil {
+	if err := r.Client.RequestSeal(t.Context(), sets); err != nil {
 		t.Fatal(err)
 	}
 }
