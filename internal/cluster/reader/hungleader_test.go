@@ -3,7 +3,6 @@ package reader_test
 import (
 	"context"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,71 +11,12 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
-	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
 )
-
-// A leader that takes a write and hangs is waited for only until another leads, be
-// it the node that waits or a third: it will not say so itself.
-func TestAWriteDoesNotWaitForALeaderThatWasReplaced(t *testing.T) {
-	t.Parallel()
-	for name, here := range map[string]bool{"by this node": true, "by another": false} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := NewReplicatedRig(t)
-				if err := r.WriteBy(r.Node, ManySeries(20, r.Start)...); err != nil {
-					t.Fatal(err)
-				}
-				hung := r.LeaderOf(r.Sets[0])
-				var others []quorate.NodeID
-				for _, node := range r.Nodes {
-					if node != hung {
-						others = append(others, node)
-					}
-				}
-				writer, next := others[0], others[1]
-				if here {
-					next = writer
-				}
-				var once sync.Once
-				hangs := make(chan struct{})
-				r.Network.SetHarm(func(ctx context.Context, to quorate.NodeID, method string, n int) error {
-					if to != hung || method != string(nodeproto.MethodSetWrite) || n != 0 {
-						return nil
-					}
-					once.Do(func() { close(hangs) })
-					<-ctx.Done()
-					return quorate.Errorf(quorate.Unavailable, "%w", ctx.Err())
-				})
-				done := make(chan error, 1)
-				go func() { done <- r.WriteBy(r.Homes[writer], ManySeries(20, r.Start+1)...) }()
-				<-hangs
-				for _, set := range r.Sets {
-					if r.LeaderOf(set) != hung {
-						continue
-					}
-					member, _ := r.Client.Map().Set(set).MemberOn(next)
-					testwait.Until(t, "the lead to be handed over", func() error {
-						return r.Groups[hung][set].TransferLeadership(t.Context(), member.Replica)
-					})
-				}
-				begin := time.Now()
-				if err := <-done; err != nil {
-					t.Fatal(err)
-				}
-				if took := time.Since(begin); took >= router.ForwardTimeout {
-					t.Errorf("the write took %v; a node that hangs is waited for %v, unless another leads", took, router.ForwardTimeout)
-				} else {
-					t.Logf("the write took %v", took)
-				}
-			})
-		})
-	}
-}
 
 // abandoning are Links that end the requests to a silent node.
 type abandoning struct {

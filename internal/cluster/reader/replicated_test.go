@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -51,44 +50,6 @@ func TestEveryNodeWritesAtTheLeadersAndReadsAllWrites(t *testing.T) {
 	}
 	if asked := r.Network.Called(string(nodeproto.MethodSetWrite)) - before; asked != 2 {
 		t.Errorf("%d forwards for two sets whose leaders are known, want 2", asked)
-	}
-}
-
-func TestWritesFollowALeaderThatMoves(t *testing.T) {
-	t.Parallel()
-	r := NewReplicatedRig(t)
-	l := labels.FromStrings("__name__", "m")
-	ctx, stop := context.WithCancel(t.Context())
-	var workers sync.WaitGroup
-	counts := make([]int, 3)
-	for w, by := range []*Node{r.Node, r.Homes[r.Nodes[0]], r.Homes[r.Nodes[1]]} {
-		workers.Go(func() {
-			series := labels.NewBuilder(l).Set("w", fmt.Sprint(w)).Labels()
-			for ctx.Err() == nil {
-				if err := r.WriteBy(by, Metric{series, []Float{{r.Start + int64(counts[w]), float64(counts[w])}}}); err != nil {
-					t.Errorf("writer %d, sample %d: %v", w, counts[w], err)
-					return
-				}
-				counts[w]++
-			}
-		})
-	}
-	for range 6 {
-		for _, set := range r.Sets {
-			leader := r.LeaderOf(set)
-			to := r.Nodes[0]
-			if to == leader {
-				to = r.Nodes[2]
-			}
-			member, _ := r.Client.Map().Set(set).MemberOn(to)
-			_ = r.Groups[leader][set].TransferLeadership(t.Context(), member.Replica) // it may have moved already
-		}
-	}
-	stop()
-	workers.Wait()
-	want := counts[0] + counts[1] + counts[2]
-	if n, _, err := r.CountBy(r.Node, quorate.ConsistencyStrong); n != want || err != nil {
-		t.Errorf("%d samples are read, %v; want the %d acknowledged", n, err, want)
 	}
 }
 

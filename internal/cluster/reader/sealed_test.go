@@ -3,12 +3,10 @@ package reader_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -24,38 +22,6 @@ import (
 	"github.com/quorate/quorate/tsdbshard"
 )
 
-func TestSealedSamplesReadBackAndLateOnesGoToAnOverlay(t *testing.T) {
-	r := NewRig(t)
-	r.Keep(t)
-	l := labels.FromStrings("__name__", "m")
-	other := labels.FromStrings("__name__", "m", "other", "1")
-	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}, {At(-3500), 2}, {At(-10), 3}}})
-	r.Seal(t, At(-3600))
-	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3500=2 -10=3`)
-	// At a time of the base, and between its own.
-	r.MustWrite(t, Metric{l, []Float{{At(-3600), 9}, {At(-3550), 4}}}, Metric{other, []Float{{At(-3600), 5}}})
-	want := []string{`{__name__="m"}: -3600=1 -3550=4 -3500=2 -10=3`, `{__name__="m", other="1"}: -3600=5`}
-	Expect(t, r.Read(t, Named("m")), want...)
-	r.Seal(t, At(-3600))
-	Expect(t, r.Read(t, Named("m")), want...)
-	r.MustWrite(t, Metric{other, []Float{{At(-3590), 6}}}) // over the merged one
-	Expect(t, r.Read(t, Named("m")), want[0], fmt.Sprint(want[1], " -3590=6"))
-}
-
-func TestLateSeriesAreKnownByRefInTheirOverlay(t *testing.T) {
-	r := NewRig(t)
-	r.Keep(t)
-	l := labels.FromStrings("__name__", "m")
-	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}}})
-	r.Seal(t, At(-3600))
-	for i, want := range []int{1, 0, 0} {
-		s := r.MustWrite(t, Metric{l, []Float{{At(-3500 + int64(i)), float64(i)}}})
-		if s.Parsed != want {
-			t.Errorf("late write %d: labels were parsed %d times, want %d", i, s.Parsed, want)
-		}
-	}
-}
-
 // layersOf counts the sets that have samples of a time's bucket.
 func layersOf(r *Rig, ts int64) (n int) {
 	b := r.Client.Map().Bucket(1, ts)
@@ -66,70 +32,6 @@ func layersOf(r *Rig, ts int64) (n int) {
 		}
 	}
 	return n
-}
-
-func TestAWriteWaitsForASealThatIsUnderWay(t *testing.T) {
-	r := NewRig(t)
-	k := r.Keep(t)
-	l := labels.FromStrings("__name__", "m")
-	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}}})
-	k.Hold("judge", true)
-	r.AskForSeal(t, At(-3600))
-	testwait.For(t, "the shards to be sealed in their logs", func() bool {
-		return !slices.ContainsFunc(r.Client.Map().Bucket(1, At(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
-	})
-	applied := appliedIn(t, r, At(-3600))
-	done := make(chan error, 1)
-	go func() {
-		_, err := r.Append(t.Context(), r.Tenant, (&Sent{Metrics: []Metric{{l, []Float{{At(-3500), 2}, {At(0), 3}}}}}).Request())
-		done <- err
-	}()
-	testwait.For(t, "a few tries", func() bool { return r.MetricValue(t, "retries_total") > 4 })
-	select {
-	case err := <-done:
-		t.Fatalf("the write ended with %v while the seal was under way", err)
-	default:
-	}
-	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 0=3`) // the other bucket's is stored
-	if got := appliedIn(t, r, At(-3600)); got != applied {
-		t.Errorf("tries that must fail went through the log: index %d, was %d", got, applied)
-	}
-	k.Hold("judge", false)
-	r.TouchMap(t) // shows the keeper another map
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3500=2 0=3`)
-}
-
-// appliedIn adds up the applied indexes of a bucket's shards.
-func appliedIn(t testing.TB, r *Rig, ts int64) (sum uint64) {
-	t.Helper()
-	for _, set := range r.Client.Map().Bucket(1, ts).Sets {
-		replica, err := r.Replicas.Get(set.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		sum += replica.Group().Status().AppliedIndex
-	}
-	return sum
-}
-
-func TestAWriteGivesUpOnASealAtItsDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := NewRig(t)
-		k := r.Keep(t)
-		k.Hold("judge", true)
-		r.AskForSeal(t, At(-3600))
-		testwait.For(t, "the shards to be sealed in their logs", func() bool {
-			return !slices.ContainsFunc(r.Client.Map().Bucket(1, At(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
-		})
-		r.SetWriteTimeout(PartTimeout)
-		result, _, err := r.Write(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-3600), 1}, {At(0), 2}}})
-		if quorate.KindOf(err) != quorate.Unavailable || result.Floats != 1 {
-			t.Errorf("got %+v, %v; want the current row stored and Unavailable", result, err)
-		}
-	})
 }
 
 func TestAQueryThatWasBegunFinishesOnWhatWasReplaced(t *testing.T) {

@@ -27,7 +27,7 @@ var now = time.Date(2026, 3, 2, 12, 30, 0, 0, time.UTC)
 // at returns a timestamp seconds after now.
 func at(seconds int64) int64 { return now.UnixMilli() + 1000*seconds }
 
-// rig is a Writer whose sets store nothing. The tests of package reader write to real ones.
+// rig is a Writer whose sets store nothing. The external tests write to real ones, with package testrig.
 type rig struct {
 	*Writer
 	leader *metatest.Leader

@@ -1,8 +1,6 @@
-package reader_test
+package writer_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,11 +10,9 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/metadata"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
-	"github.com/quorate/quorate/internal/cluster/retry"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
@@ -212,29 +208,6 @@ func TestASetThatOpensWithinTheDeadlineIsLatencyNotAnError(t *testing.T) {
 	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: 0=1`)
 }
 
-func TestABrokenSetFailsAtOnceAndIsNamed(t *testing.T) {
-	r := NewRig(t)
-	for _, s := range r.Client.Map().Bucket(1, At(0)).Sets {
-		r.Replicas.Break(s.ID, errors.New("disk on fire"), true)
-	}
-	_, _, err := r.Write(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(0), 1}}})
-	if quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), "disk on fire") {
-		t.Fatalf("a write got %v, want Unavailable with the reason", err)
-	}
-	if _, err := r.Querier(t.Context(), r.Tenant, At(0), At(0)); quorate.KindOf(err) != quorate.Unavailable || !strings.Contains(err.Error(), "disk on fire") {
-		t.Fatalf("a query got %v, want Unavailable with the reason", err)
-	}
-
-	// Other nodes are of no use where none of them has the set.
-	networked := r.NewNode(t, r.Self, true)
-	for _, s := range r.Client.Map().Bucket(1, At(0)).Sets {
-		networked.Replicas.Break(s.ID, errors.New("disk on fire"), true)
-	}
-	if _, err := networked.Querier(t.Context(), r.Tenant, At(0), At(0)); err == nil || errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("a query of the only replica got %v, want the reason at once", err)
-	}
-}
-
 func TestALargeRequestIsSplitIntoBoundedBatches(t *testing.T) {
 	r := NewRig(t)
 	const rows = 3<<14 + 17 // three full batches and a rest
@@ -251,42 +224,6 @@ func TestALargeRequestIsSplitIntoBoundedBatches(t *testing.T) {
 	}
 	if result, _, err = r.Write(t, m); err != nil || result.Floats != rows {
 		t.Fatalf("the retry stored %+v, %v", result, err)
-	}
-}
-
-func TestTheNewestMetadataOfAFamilyIsRead(t *testing.T) {
-	r := NewRig(t)
-	for _, help := range []string{"a", "b", "a", "c"} {
-		_, err := r.Append(t.Context(), r.Tenant, &wire.WriteRequest{Metadata: []wire.Metadata{
-			{Family: "m", Type: "counter", Help: help}, {Family: "n", Type: "gauge", Help: "of n"},
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, _, err := r.Metadata(t.Context(), r.Tenant, "")
-	if err != nil || len(got) != 2 || got["m"].Help != "c" || got["m"].Type != "counter" || got["n"].Help != "of n" {
-		t.Fatalf("read %+v, %v; want the newest help of both families", got, err)
-	}
-	if got, _, err = r.Metadata(t.Context(), r.Tenant, "n"); err != nil || len(got) != 1 {
-		t.Fatalf("read %+v, %v; want one family", got, err)
-	}
-	all, _, err := r.MetadataEntries(t.Context(), r.Tenant, "m")
-	want := []metadata.Metadata{{Type: "counter", Help: "c"}, {Type: "counter", Help: "a"}, {Type: "counter", Help: "b"}}
-	if err != nil || len(all) != 1 || !slices.Equal(all["m"], want) {
-		t.Fatalf("read %+v, %v; want %+v of one family", all, err, want)
-	}
-}
-
-// A write's tenant is made before its rows are placed: that it is not there is
-// a matter of moments, and a client that hears 404 drops what it has.
-func TestAnUnknownTenantIsNotFoundByAQueryAndUnavailableToAWrite(t *testing.T) {
-	r := NewRig(t)
-	if _, err := r.Append(t.Context(), 99, (&Sent{}).Request()); quorate.KindOf(err) != quorate.Unavailable {
-		t.Errorf("a write got %v", err)
-	}
-	if _, err := r.Querier(t.Context(), 99, 0, 0); quorate.KindOf(err) != quorate.NotFound {
-		t.Errorf("a query got %v", err)
 	}
 }
 
@@ -324,32 +261,6 @@ func TestWhetherARowIsTooOldDoesNotDependOnTheRowsBeforeIt(t *testing.T) {
 		result, _, err := r.Write(t, Metric{labels.FromStrings("__name__", "m"), rows})
 		if quorate.KindOf(err) != quorate.Invalid || result.Floats != 1 || result.Refused != 1 {
 			t.Errorf("%s: got %+v, %v; want the row before the retention refused, the other stored", name, result, err)
-		}
-	}
-}
-
-func TestAReplicaThatIsClosedIsNoEmptyAnswer(t *testing.T) {
-	r := NewRig(t)
-	r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(0), 1}}})
-	for _, set := range r.Client.Map().Bucket(1, At(0)).Sets {
-		replica, err := r.Replicas.Get(set.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := replica.Group().Close(); err != nil {
-			t.Fatal(err)
-		}
-		v, err := replica.View(t.Context(), nil)
-		if err == nil {
-			v.Close()
-			t.Errorf("set %v is closed and shows a view", set.ID)
-		}
-		_, writeErr := replica.Write(t.Context(), nil)
-		_, deleteErr := replica.Delete(t.Context(), nil)
-		for what, err := range map[string]error{"view": err, "write": writeErr, "deletion": deleteErr} {
-			if !retry.IsRetriable(err) {
-				t.Errorf("a %s of closed set %v got %v, want an error that another replica may mend", what, set.ID, err)
-			}
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package reader_test
+package writer_test
 
 import (
 	"context"

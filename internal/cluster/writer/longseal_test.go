@@ -1,4 +1,4 @@
-package reader_test
+package writer_test
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -86,4 +87,68 @@ func TestAnExemplarWaitsForNoSeal(t *testing.T) {
 	if err != nil || result.Floats != 1 || result.Exemplars != 1 || result.RefusedExemplars != 1 {
 		t.Errorf("got %+v, %v; want the late exemplar alone left out", result, err)
 	}
+}
+
+func TestAWriteWaitsForASealThatIsUnderWay(t *testing.T) {
+	r := NewRig(t)
+	k := r.Keep(t)
+	l := labels.FromStrings("__name__", "m")
+	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}}})
+	k.Hold("judge", true)
+	r.AskForSeal(t, At(-3600))
+	testwait.For(t, "the shards to be sealed in their logs", func() bool {
+		return !slices.ContainsFunc(r.Client.Map().Bucket(1, At(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
+	})
+	applied := appliedIn(t, r, At(-3600))
+	done := make(chan error, 1)
+	go func() {
+		_, err := r.Append(t.Context(), r.Tenant, (&Sent{Metrics: []Metric{{l, []Float{{At(-3500), 2}, {At(0), 3}}}}}).Request())
+		done <- err
+	}()
+	testwait.For(t, "a few tries", func() bool { return r.MetricValue(t, "retries_total") > 4 })
+	select {
+	case err := <-done:
+		t.Fatalf("the write ended with %v while the seal was under way", err)
+	default:
+	}
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 0=3`) // the other bucket's is stored
+	if got := appliedIn(t, r, At(-3600)); got != applied {
+		t.Errorf("tries that must fail went through the log: index %d, was %d", got, applied)
+	}
+	k.Hold("judge", false)
+	r.TouchMap(t) // shows the keeper another map
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3500=2 0=3`)
+}
+
+// appliedIn adds up the applied indexes of a bucket's shards.
+func appliedIn(t testing.TB, r *Rig, ts int64) (sum uint64) {
+	t.Helper()
+	for _, set := range r.Client.Map().Bucket(1, ts).Sets {
+		replica, err := r.Replicas.Get(set.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum += replica.Group().Status().AppliedIndex
+	}
+	return sum
+}
+
+func TestAWriteGivesUpOnASealAtItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRig(t)
+		k := r.Keep(t)
+		k.Hold("judge", true)
+		r.AskForSeal(t, At(-3600))
+		testwait.For(t, "the shards to be sealed in their logs", func() bool {
+			return !slices.ContainsFunc(r.Client.Map().Bucket(1, At(-3600)).Sets, func(s *metasvc.ReplicaSet) bool { return len(s.Reports) == 0 })
+		})
+		r.SetWriteTimeout(PartTimeout)
+		result, _, err := r.Write(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(-3600), 1}, {At(0), 2}}})
+		if quorate.KindOf(err) != quorate.Unavailable || result.Floats != 1 {
+			t.Errorf("got %+v, %v; want the current row stored and Unavailable", result, err)
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package reader_test
+package writer_test
 
 import (
 	"context"
@@ -91,5 +91,37 @@ func TestAnExemplarOpensNoBucket(t *testing.T) {
 	}
 	if layers := r.Client.Map().Bucket(1, At(-3600)).Overlays; layers[0] != nil || layers[1] != nil {
 		t.Error("an exemplar opened an overlay")
+	}
+}
+
+func TestSealedSamplesReadBackAndLateOnesGoToAnOverlay(t *testing.T) {
+	r := NewRig(t)
+	r.Keep(t)
+	l := labels.FromStrings("__name__", "m")
+	other := labels.FromStrings("__name__", "m", "other", "1")
+	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}, {At(-3500), 2}, {At(-10), 3}}})
+	r.Seal(t, At(-3600))
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3500=2 -10=3`)
+	// At a time of the base, and between its own.
+	r.MustWrite(t, Metric{l, []Float{{At(-3600), 9}, {At(-3550), 4}}}, Metric{other, []Float{{At(-3600), 5}}})
+	want := []string{`{__name__="m"}: -3600=1 -3550=4 -3500=2 -10=3`, `{__name__="m", other="1"}: -3600=5`}
+	Expect(t, r.Read(t, Named("m")), want...)
+	r.Seal(t, At(-3600))
+	Expect(t, r.Read(t, Named("m")), want...)
+	r.MustWrite(t, Metric{other, []Float{{At(-3590), 6}}}) // over the merged one
+	Expect(t, r.Read(t, Named("m")), want[0], fmt.Sprint(want[1], " -3590=6"))
+}
+
+func TestLateSeriesAreKnownByRefInTheirOverlay(t *testing.T) {
+	r := NewRig(t)
+	r.Keep(t)
+	l := labels.FromStrings("__name__", "m")
+	r.MustWrite(t, Metric{l, []Float{{At(-3600), 1}}})
+	r.Seal(t, At(-3600))
+	for i, want := range []int{1, 0, 0} {
+		s := r.MustWrite(t, Metric{l, []Float{{At(-3500 + int64(i)), float64(i)}}})
+		if s.Parsed != want {
+			t.Errorf("late write %d: labels were parsed %d times, want %d", i, s.Parsed, want)
+		}
 	}
 }

@@ -1,0 +1,9 @@
+package writer_test
+
+import (
+	"testing"
+
+	. "github.com/quorate/quorate/internal/testing/testrig"
+)
+
+func TestMain(m *testing.M) { Main(m) }
