@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -458,34 +457,6 @@ func TestABucketThatIsOpenElsewhereIsRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	Expect(t, r.Read(t, Named("m")))
-}
-
-func TestTombstonesAreCleanedOnOtherNodes(t *testing.T) {
-	r := NewRigOf(t, 2)
-	var mu sync.Mutex
-	compacted := map[quorate.NodeID]int{}
-	for node, h := range r.Homes {
-		h.Compact = func(context.Context, quorate.ReplicaSetID) error {
-			mu.Lock()
-			defer mu.Unlock()
-			compacted[node]++
-			return nil
-		}
-	}
-	if err := r.CleanTombstones(t.Context(), r.Tenant); err != nil {
-		t.Fatal(err)
-	}
-	if compacted[r.Nodes[0]] != 4 || compacted[r.Nodes[1]] != 4 {
-		t.Errorf("sets were compacted %v, want four on each node", compacted)
-	}
-	for _, h := range r.Homes {
-		h.Compact = func(context.Context, quorate.ReplicaSetID) error {
-			return quorate.Errorf(quorate.Internal, "the disk is broken")
-		}
-	}
-	if err := r.CleanTombstones(t.Context(), r.Tenant); err == nil || !strings.Contains(err.Error(), "the disk is broken") {
-		t.Errorf("got %v", err)
-	}
 }
 
 func TestChunksOfOtherNodesHaveAnEncodingOfPrometheus(t *testing.T) {

@@ -3,13 +3,10 @@ package reader_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
@@ -111,23 +108,6 @@ func TestTheEndOfALogIsAwaitedOnlyWhileTheSetHasOne(t *testing.T) {
 	}
 	if _, err := asker.ReadLog(t.Context(), r.Tenant, 1<<20, replicas.LogEnd); quorate.KindOf(err) != quorate.Unavailable || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a dropped set gives %v; want Unavailable without a wait", err)
-	}
-}
-
-func TestADeletionIsCommittedAtTheLeader(t *testing.T) {
-	t.Parallel()
-	r := NewReplicatedRig(t)
-	if err := r.WriteBy(r.Node, ManySeries(20, r.Start)...); err != nil {
-		t.Fatal(err)
-	}
-	for i, node := range r.Nodes {
-		m := labels.MustNewMatcher(labels.MatchEqual, "i", fmt.Sprintf("%04d", i))
-		if err := r.Homes[node].DeleteSeries(t.Context(), r.Tenant, r.Start, r.Start+Hour, m); err != nil {
-			t.Fatal(err)
-		}
-		if n, _, err := r.CountBy(r.Node, quorate.ConsistencyDefault); n != 19-i || err != nil {
-			t.Errorf("after %d deletions %d samples are read, %v", i+1, n, err)
-		}
 	}
 }
 

@@ -3,6 +3,7 @@ package reader_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -310,4 +311,35 @@ func TestAQueryOfASetThatIsGoneIsRoutedAgainByANewerMap(t *testing.T) {
 	})
 	r.Live.Meta = &lateMeta{Meta: r.Live.Meta, old: old, looks: 2}
 	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: -3600=1 -3500=2`)
+}
+
+func TestDeletedRangesMayReachOverAQuerysOwn(t *testing.T) {
+	r := NewRig(t)
+	r.Keep(t)
+	m := Metric{Labels: labels.FromStrings("__name__", "m")}
+	for i := range int64(20) {
+		m.Floats = append(m.Floats, Float{At(-3600 + i), 1})
+	}
+	r.MustWrite(t, m)
+	r.Seal(t, At(-3600))
+	deleted := [][2]int64{{-3597, -3596}, {-3593, -3591}, {-3588, -3587}}
+	for _, d := range deleted {
+		r.MustDelete(t, At(d[0]), At(d[1]), Named("m"))
+	}
+	for from := int64(-3602); from < -3578; from++ {
+		for to := from; to < -3578; to++ {
+			want := `{__name__="m"}:`
+			for i := max(from, -3600); i <= min(to, -3581); i++ {
+				if !slices.ContainsFunc(deleted, func(d [2]int64) bool { return d[0] <= i && i <= d[1] }) {
+					want += fmt.Sprintf(" %d=1", i)
+				}
+			}
+			hints := &storage.SelectHints{Start: At(from), End: At(to)}
+			for way, got := range map[string][]string{"samples": readHinted(t, r, hints), "chunks": readChunks(t, r, hints)} {
+				if got = append(got, `{__name__="m"}:`); got[0] != want {
+					t.Fatalf("%s of [%d, %d] are %q, want %q", way, from, to, got[0], want)
+				}
+			}
+		}
+	}
 }

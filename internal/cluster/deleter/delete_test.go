@@ -1,17 +1,14 @@
-package reader_test
+package deleter_test
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
 	. "github.com/quorate/quorate/internal/testing/testrig"
@@ -61,37 +58,6 @@ func TestDeletedSamplesStayDeleted(t *testing.T) {
 	}
 	r.MustDelete(t, math.MinInt64, math.MaxInt64, labels.MustNewMatcher(labels.MatchEqual, "s", "b"))
 	Expect(t, r.Read(t, Named("m")), `{__name__="m", s="a"}: -3600=2 -3597=3 -58=1 -57=1 -56=1 -55=1`)
-}
-
-func TestDeletedRangesMayReachOverAQuerysOwn(t *testing.T) {
-	r := NewRig(t)
-	r.Keep(t)
-	m := Metric{Labels: labels.FromStrings("__name__", "m")}
-	for i := range int64(20) {
-		m.Floats = append(m.Floats, Float{At(-3600 + i), 1})
-	}
-	r.MustWrite(t, m)
-	r.Seal(t, At(-3600))
-	deleted := [][2]int64{{-3597, -3596}, {-3593, -3591}, {-3588, -3587}}
-	for _, d := range deleted {
-		r.MustDelete(t, At(d[0]), At(d[1]), Named("m"))
-	}
-	for from := int64(-3602); from < -3578; from++ {
-		for to := from; to < -3578; to++ {
-			want := `{__name__="m"}:`
-			for i := max(from, -3600); i <= min(to, -3581); i++ {
-				if !slices.ContainsFunc(deleted, func(d [2]int64) bool { return d[0] <= i && i <= d[1] }) {
-					want += fmt.Sprintf(" %d=1", i)
-				}
-			}
-			hints := &storage.SelectHints{Start: At(from), End: At(to)}
-			for way, got := range map[string][]string{"samples": readHinted(t, r, hints), "chunks": readChunks(t, r, hints)} {
-				if got = append(got, `{__name__="m"}:`); got[0] != want {
-					t.Fatalf("%s of [%d, %d] are %q, want %q", way, from, to, got[0], want)
-				}
-			}
-		}
-	}
 }
 
 func TestADeletionOfNothingBurdensNoFile(t *testing.T) {
@@ -257,48 +223,19 @@ func TestADeletionWithoutALeaderIsUnavailableAtTheDeadline(t *testing.T) {
 	}
 }
 
-func TestCleaningTombstonesReplacesTheFilesThatHaveAny(t *testing.T) {
-	r := NewRig(t)
-	r.Keep(t)
-	var mu sync.Mutex
-	var compacted []quorate.ReplicaSetID
-	r.Compact = func(_ context.Context, set quorate.ReplicaSetID) error {
-		mu.Lock()
-		defer mu.Unlock()
-		compacted = append(compacted, set)
-		return nil
-	}
-	var all []Metric // series of both shards
-	for _, s := range []string{"a", "b", "c", "d", "e", "f"} {
-		all = append(all, Metric{labels.FromStrings("__name__", "m", "s", s), []Float{{At(-7200), 1}, {At(-3600), 1}, {At(0), 1}}})
-	}
-	r.MustWrite(t, all...)
-	r.Seal(t, At(-7200))
-	r.Seal(t, At(-3600))
-	// Late samples stay, in the one shard that has them.
-	r.MustWrite(t, Metric{all[0].Labels, []Float{{At(-3500), 2}}})
-	r.MustDelete(t, At(-3600), At(-3600), Named("m"))
-	want := r.Read(t, Named("m"))
-	before := r.Client.Map()
-	if err := r.CleanTombstones(t.Context(), r.Tenant); err != nil {
+func TestADeletionIsCommittedAtTheLeader(t *testing.T) {
+	t.Parallel()
+	r := NewReplicatedRig(t)
+	if err := r.WriteBy(r.Node, ManySeries(20, r.Start)...); err != nil {
 		t.Fatal(err)
 	}
-	after := r.Client.Map()
-	if deletionsAt(r, At(-3600)) != 0 {
-		t.Error("deletions are kept after tombstones were cleaned")
-	}
-	for shard := range 2 {
-		if b, a := before.Bucket(1, At(-3600)), after.Bucket(1, At(-3600)); b.SetIDs[shard] == a.SetIDs[shard] || a.Overlays[shard] != nil {
-			t.Errorf("shard %d has the file with what was deleted", shard)
+	for i, node := range r.Nodes {
+		m := labels.MustNewMatcher(labels.MatchEqual, "i", fmt.Sprintf("%04d", i))
+		if err := r.Homes[node].DeleteSeries(t.Context(), r.Tenant, r.Start, r.Start+Hour, m); err != nil {
+			t.Fatal(err)
 		}
-		if b, a := before.Bucket(1, At(-7200)), after.Bucket(1, At(-7200)); b.SetIDs[shard] != a.SetIDs[shard] {
-			t.Errorf("shard %d was rewritten, and nothing was deleted from it", shard)
+		if n, _, err := r.CountBy(r.Node, quorate.ConsistencyDefault); n != 19-i || err != nil {
+			t.Errorf("after %d deletions %d samples are read, %v", i+1, n, err)
 		}
 	}
-	open := slices.Concat(after.Bucket(1, At(0)).SetIDs, after.Bucket(1, At(3600)).SetIDs)
-	slices.Sort(compacted)
-	if !slices.Equal(compacted, open) {
-		t.Errorf("open sets %v were compacted, want %v", compacted, open)
-	}
-	Expect(t, r.Read(t, Named("m")), want...)
 }

@@ -1,0 +1,9 @@
+package deleter_test
+
+import (
+	"testing"
+
+	. "github.com/quorate/quorate/internal/testing/testrig"
+)
+
+func TestMain(m *testing.M) { Main(m) }
