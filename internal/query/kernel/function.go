@@ -29,6 +29,8 @@ const (
 	Timestamp      // the time of the newest sample, in seconds
 	Listed         // a Census of the storages in the window of one step; it reads no sample
 	StartTimestamp // that of the newest sample, in seconds; it needs Plan.StartTimestamps
+
+	functionCount = iota // stays last
 )
 
 // properties decide which paths a function takes; see DESIGN.md.
@@ -103,7 +105,7 @@ var functions = [256]properties{
 
 // RangeFunction returns the function of a range that has a name in PromQL, if kernels evaluate it.
 func RangeFunction(name string) (_ Function, ok bool) {
-	for f := range StartTimestamp + 1 {
+	for f := range Function(functionCount) {
 		if functions[f].name == name {
 			return f, name != ""
 		}

@@ -12,7 +12,7 @@ import (
 
 // TestMergedStatesGiveTheBitsOfAllSamples takes the same rows through their states.
 func TestEachRowOfTheTableAgreesWithPrometheus(t *testing.T) {
-	for f := range StartTimestamp + 1 {
+	for f := range Function(functionCount) {
 		own := functions[f]
 		require.Positive(t, own.minSamples, "function %d has no row", f)
 		if own.name == "" {
