@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/model/relabel"
 )
 
-// Limits are the limits and options of one tenant. A limit of 0 does not limit anything.
+// Limits are the limits and options of one tenant. A limit of 0 is not set, so only the server's settings apply.
 type Limits struct {
 	// IngestionRate is in samples per second, RequestRate in write requests per second.
 	// Both and their bursts are for the whole cluster.
