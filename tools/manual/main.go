@@ -58,7 +58,12 @@ func copyManual(source fs.FS, dir string) error {
 }
 
 // installed returns the path that a source file or directory has in the copy.
-func installed(name string) string { return path.Clean(strings.TrimPrefix(name+"/", "docs/")) }
+func installed(name string) string {
+	if name == "docs/README.md" { // the project's README takes that name
+		return "index.md"
+	}
+	return path.Clean(strings.TrimPrefix(name+"/", "docs/"))
+}
 
 // copyFile copies a file. If it is a page, it rewrites its links, and returns their paths in the source.
 func copyFile(source fs.FS, name, target string) (linked []string, err error) {

@@ -22,6 +22,7 @@ var checks = []struct {
 	{"pure packages stay pure", lint.Pure},
 	{"each rule of the protocol has its tests", lint.Protocol},
 	{"links lead somewhere", lint.Links},
+	{"the index has all pages", lint.Index},
 	{"the reference has all metrics", lint.Metrics},
 }
 
@@ -69,7 +70,9 @@ func source() map[string]string {
 | ` + "`store`" + ` | ` + "tests: `node`" + ` |
 | ` + "`node`" + ` | ` + "`store`" + ` |
 `,
-		"README.md": "# The `q` server\n[rules](docs/protocol.md#the-protocol), [top](#the-q-server), [docs](docs), [web](https://example.org/a)\n",
+		"README.md":      "# The `q` server\n[rules](docs/protocol.md#the-protocol), [top](#the-q-server), [docs](docs), [web](https://example.org/a)\n",
+		"docs/README.md": "# Manual\n[rules](protocol.md#the-protocol), [metrics](metrics.md), [a](a.md)\n",
+		"docs/a.md":      "# A\n",
 		"docs/protocol.md": `# The protocol
 1. IDs are never reused.
 2. **A group is created once.**
@@ -164,6 +167,10 @@ func TestABadExampleOfEachRuleIsFound(t *testing.T) {
 			[2]string{"links", "docs/a.md:2: links to docs/b.md"}},
 		{"a link to a missing heading", "docs/a.md", "# A\nsee [b](../README.md#b)\n",
 			[2]string{"links", "docs/a.md:2: links to #b, which is no heading of README.md"}},
+		{"a page that the index lacks", "docs/c.md", "# C\n",
+			[2]string{"index", "docs/README.md: has no link to docs/c.md"}},
+		{"a page in a folder, with the name of one that the index has", "docs/format/a.md", "# A\n",
+			[2]string{"index", "docs/README.md: has no link to docs/format/a.md"}},
 		{"a metric that the reference lacks", "store/more.go", `package store; var _ = set.Gauge("quorate_store_files", "Files.")`,
 			[2]string{"metrics", "docs/metrics.md: the tables are not current"}},
 		{"a metric of a new topic", "node/more.go", `package node; var _ = set.Gauge("quorate_node_files", "Files.")`,
