@@ -62,7 +62,7 @@ func startDefault(t *testing.T) (dir string, p *process) {
 	return dir, p
 }
 
-// What the README tells a reader to paste works: the configuration of
+// What the README and docs/connect.md tell a reader to paste works: the configuration of
 // Prometheus (with a shorter interval, to save time), the first sample, promtool,
 // each curl.
 func TestTheReadmeWorksAsPasted(t *testing.T) {
@@ -70,13 +70,17 @@ func TestTheReadmeWorksAsPasted(t *testing.T) {
 	if !inOwnNetwork(t, "QUORATE_PROMETHEUS="+prometheus, "QUORATE_PROMTOOL="+promtool) {
 		return
 	}
-	content, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
+	var content []byte
+	for _, name := range []string{"../README.md", "../docs/connect.md"} {
+		page, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		content = append(content, page...)
 	}
 	configs := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(content), -1)
 	if len(configs) != 1 {
-		t.Fatalf("the README has %d YAML blocks, want the one for Prometheus", len(configs))
+		t.Fatalf("the pages have %d YAML blocks, want the one for Prometheus", len(configs))
 	}
 	config := strings.Replace(configs[0][1], "scrape_interval: 15s", "scrape_interval: 1s", 1)
 
@@ -98,7 +102,7 @@ func TestTheReadmeWorksAsPasted(t *testing.T) {
 
 	push := regexp.MustCompile(`(?m)^echo '(.+)' \| promtool (.+)$`).FindStringSubmatch(string(content))
 	if push == nil {
-		t.Fatal("the README pushes no sample with promtool")
+		t.Fatal("docs/connect.md pushes no sample with promtool")
 	}
 	cmd := exec.CommandContext(t.Context(), promtool, strings.Fields(push[2])...)
 	cmd.Stdin = strings.NewReader(push[1] + "\n")
@@ -118,6 +122,6 @@ func TestTheReadmeWorksAsPasted(t *testing.T) {
 		}))
 	}
 	if len(asked) < 3 || !slices.ContainsFunc(asked, func(url string) bool { return strings.Contains(url, "query=up") }) {
-		t.Errorf("the README asks %q", asked)
+		t.Errorf("the pages ask %q", asked)
 	}
 }
