@@ -2,9 +2,7 @@ package lifecycle
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 
 	"github.com/quorate/quorate"
@@ -92,17 +90,6 @@ func (m *Manager) discard(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	m.metrics.dropped.Inc()
 	m.logger.Info("replica moved to the trash", "why", why, "set", r.set, "replica", r.id, "range", set.Bounds.Range, "trash", entry)
 	return nil
-}
-
-func exists(path string) (bool, error) {
-	switch _, err := (durable.Disk{}).Stat(path); {
-	case err == nil:
-		return true, nil
-	case errors.Is(err, fs.ErrNotExist):
-		return false, nil
-	default:
-		return false, err
-	}
 }
 
 // neededLocked reports whether a set that is to be dropped is still needed as a base.

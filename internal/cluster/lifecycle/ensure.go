@@ -4,7 +4,6 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
@@ -20,7 +19,7 @@ const momentAside moment = "the damaged file is set aside"
 // first of the sources that has it. A damaged file stays in place until the whole copy is here.
 // isDisk reports whether an error is this node's own.
 func (m *Manager) ensureFile(ctx context.Context, r *replica, file tsdbshard.FileInfo, sources []quorate.NodeID) error {
-	cfg := m.shardConfig(r)
+	cfg := m.files.shardConfig(r)
 	if err := m.fetcher.fetchFile(ctx, cfg, file, sources); err != nil {
 		return err
 	}
@@ -41,11 +40,6 @@ func (m *Manager) ensureFile(ctx context.Context, r *replica, file tsdbshard.Fil
 	return nil
 }
 
-// isSealedName reports whether a name is that of a canonical file.
-func isSealedName(name string) bool {
-	return strings.HasPrefix(name, "sealed-") && strings.HasSuffix(name, ".qblock")
-}
-
 // sourcesOf lists the usual sources of a set's files: its other members, and then the archive.
 func (m *Manager) sourcesOf(set *metasvc.ReplicaSet) []quorate.NodeID {
 	return m.orArchive(set.ID, m.peers.others(set))
@@ -53,7 +47,7 @@ func (m *Manager) sourcesOf(set *metasvc.ReplicaSet) []quorate.NodeID {
 
 // orArchive adds the archive as the last source, if it may have files of the set.
 func (m *Manager) orArchive(set setID, nodes []quorate.NodeID) []quorate.NodeID {
-	if !m.hasArchive(set) {
+	if !m.files.hasArchive(set) {
 		return nodes
 	}
 	return append(slices.Clip(nodes), theArchive)
@@ -78,7 +72,7 @@ func (m *Manager) setAside(r *replica, name string, reason error) error {
 
 // switchFile lets a sealed replica serve a file that it has fetched, and closes the previous one.
 func (m *Manager) switchFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) error {
-	sealed, err := m.openFile(set, r, file)
+	sealed, err := m.files.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
@@ -86,7 +80,7 @@ func (m *Manager) switchFile(set *metasvc.ReplicaSet, r *replica, file wire.Seal
 	m.table.mu.Lock()
 	r.damage.repaired()
 	m.table.mu.Unlock()
-	m.serveSealed(r, sealed, r.leftover)
+	m.registry.serveSealed(r, sealed, r.leftover)
 	if err := previous.Close(); err != nil {
 		m.logger.Warn("closing a replaced file failed", "set", r.set, "err", err)
 	}

@@ -179,7 +179,9 @@ func clientOf(t *testing.T, leader *directLeader, now func() time.Time) *metasvc
 
 // bareManager is a manager for what needs no rooms.
 func bareManager() *Manager {
-	return &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), table: newTable()}
+	m := &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), table: newTable()}
+	m.buildParts()
+	return m
 }
 
 func failWith(err error) func(context.Context, *metasvc.ReplicaSet, *replica) error {

@@ -55,7 +55,7 @@ func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	var errs []error
 	for _, o := range offers {
 		nodes := append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...)
-		err := m.fetcher.stage(ctx, m.shardConfig(r), o.info.Payload, m.orArchive(set.ID, nodes))
+		err := m.fetcher.stage(ctx, m.files.shardConfig(r), o.info.Payload, m.orArchive(set.ID, nodes))
 		if err == nil {
 			return m.plantSeed(ctx, r, o)
 		}
@@ -123,7 +123,7 @@ func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, i
 	if record := m.cfg.Client.Map().Set(set); record != nil {
 		sources = append(sources, m.peers.others(record, from)...)
 	}
-	if err := m.fetcher.stage(ctx, m.shardConfig(r), payload, m.orArchive(set, sources)); err != nil {
+	if err := m.fetcher.stage(ctx, m.files.shardConfig(r), payload, m.orArchive(set, sources)); err != nil {
 		return fmt.Errorf("fetch a manifest of set %v: %w", set, err)
 	}
 	return m.cfg.moment(momentStaged)

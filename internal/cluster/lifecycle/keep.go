@@ -78,7 +78,7 @@ func (m *Manager) wasSealedOtherwise(ctx context.Context, set *metasvc.ReplicaSe
 	if !files.WasSealedOtherwise(equal...) {
 		return false, nil
 	}
-	if _, err := m.substitutes(ctx, set, r); err != nil {
+	if _, err := m.files.substitutes(ctx, set, r); err != nil {
 		return false, err
 	}
 	for name, c := range r.contents { // this also has those that were set aside since
@@ -91,7 +91,7 @@ func (m *Manager) wasSealedOtherwise(ctx context.Context, set *metasvc.ReplicaSe
 
 // moveBesideFile moves everything but the canonical file from a sealed replica's directory to an entry.
 func (m *Manager) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry string) error {
-	names, err := m.besideFile(set, r)
+	names, err := m.files.besideFile(set, r)
 	if err != nil {
 		return err
 	}

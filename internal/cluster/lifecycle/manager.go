@@ -52,7 +52,9 @@ type Manager struct {
 	// shards is what the configurations of all replicas share.
 	shards tsdbshard.Config
 
-	// The parts.
+	executors
+
+	// The other parts.
 	table    *table
 	flusher  *flusher
 	merger   *merger
@@ -135,6 +137,7 @@ func New(cfg Config) (*Manager, error) {
 	}
 	m.guard.relief = m.relief
 	m.strays = &strays{dataDir: cfg.DataDir, node: cfg.Node, client: cfg.Client, served: cfg.Replicas, table: m.table, trash: m.trash, logger: m.logger}
+	m.buildParts()
 	return m, nil
 }
 
@@ -300,7 +303,7 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 	if r.remote {
 		s.file.sinceLost = m.cfg.Now().Sub(r.damage.lostAt)
 	} else if set.Cold {
-		s.file.hasArchive = m.hasArchive(set.ID)
+		s.file.hasArchive = m.files.hasArchive(set.ID)
 	}
 	if set.State == metasvc.ReplicaSetDropping && !r.dropped {
 		s.drop.needed, s.drop.awaited = m.neededLocked(current, set)

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
@@ -14,19 +12,6 @@ import (
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
-
-// noteDamage records that a query, a scrub or a task has found damage in a file of a
-// replica. A task then examines the replica. Any reader may call it.
-func (m *Manager) noteDamage(r *replica, err error) {
-	m.table.mu.Lock()
-	first := r.damage.note(err)
-	m.table.mu.Unlock()
-	if first {
-		m.metrics.damaged.Inc()
-		m.logger.Error("a file of a replica is damaged", "set", r.set, "replica", r.id, "err", err)
-		m.wake.notify()
-	}
-}
 
 // isDoubted reports whether a replica is damaged, or differs from other replicas.
 func (m *Manager) isDoubted(r *replica) bool {
@@ -69,7 +54,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if r.sealed != nil && r.remote {
 		return m.mendRemote(ctx, set, r)
 	}
-	found, err := m.scrubReplica(ctx, r, r.sealed, r.shard, nil)
+	found, err := m.files.scrubReplica(ctx, r, r.sealed, r.shard, nil)
 	if err != nil {
 		return err
 	}
@@ -102,39 +87,6 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		return m.replaceFile(ctx, set, r, found)
 	}
 	return m.quarantine(ctx, r, found)
-}
-
-// scrubReplica reads the open files of a replica at a limited pace. damage describes the first
-// damaged file. err is set if the files could not be examined.
-func (m *Manager) scrubReplica(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, shard *tsdbshard.Shard, pace func(context.Context, int) error) (damage, err error) {
-	cfg := m.shardConfig(r)
-	var files []tsdbshard.FileInfo
-	switch {
-	case sealed != nil:
-		files = []tsdbshard.FileInfo{tsdbshard.SealedFileInfo(sealed.File())}
-	case shard != nil:
-		files = shard.Files()
-	}
-	for _, f := range files {
-		err := tsdbshard.Scrub(ctx, cfg, f, pace)
-		switch {
-		case err == nil:
-			m.metrics.scrubbed.Inc()
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case errors.Is(err, fs.ErrNotExist) && sealed == nil && !isNamed(shard.Files(), f):
-			continue // merged away meanwhile
-		case errors.Is(err, tsdbshard.ErrDamaged), errors.Is(err, fs.ErrNotExist):
-			return err, nil
-		default:
-			return nil, err
-		}
-	}
-	return nil, nil
-}
-
-func isNamed(files []tsdbshard.FileInfo, f tsdbshard.FileInfo) bool {
-	return slices.ContainsFunc(files, func(other tsdbshard.FileInfo) bool { return other.Name == f.Name })
 }
 
 // replaceFile replaces the file of a sealed replica with a copy from another node.
@@ -189,7 +141,7 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 	m.table.mu.Lock()
 	r.retry.quarantined()
 	m.table.mu.Unlock()
-	m.markBroken(r, fmt.Errorf("%w: %w", raftset.ErrQuarantined, damage), false)
+	m.registry.markBroken(r, fmt.Errorf("%w: %w", raftset.ErrQuarantined, damage), false)
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a damaged replica failed", "set", r.set, "err", err)
 	}

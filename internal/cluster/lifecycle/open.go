@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -33,7 +32,7 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			m.table.mu.Unlock()
 			// A missing file may come back, for example with a disk that is mounted
 			// late. But no request waits for that.
-			m.markBroken(r, err, r.retry.permanent || errors.Is(err, fs.ErrNotExist))
+			m.registry.markBroken(r, err, r.retry.permanent || errors.Is(err, fs.ErrNotExist))
 		}
 		return err
 	}
@@ -82,14 +81,6 @@ func isPermanent(err error) bool {
 	return false
 }
 
-func (m *Manager) shardConfig(r *replica) tsdbshard.Config {
-	cfg := m.shards
-	cfg.Dir, cfg.Set, cfg.HasRoom = setDir(m.cfg.DataDir, r.set, r.id), r.set, m.space.Spares
-	cfg.Remote = func(f tsdbshard.FileInfo) durable.RemoteFile { return m.remoteFile(r.set, f) }
-	cfg.Damaged = func(err error) { m.noteDamage(r, err) }
-	return cfg
-}
-
 // openGroup opens the replica. It first forms and reports it (PROTOCOL 2) if its set is
 // new, or has opened without this replica.
 func (m *Manager) openGroup(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (*raftset.Group, *tsdbshard.Shard, error) {
@@ -98,7 +89,7 @@ func (m *Manager) openGroup(ctx context.Context, set *metasvc.ReplicaSet, r *rep
 			return nil, nil, err
 		}
 	}
-	shard, err := tsdbshard.New(m.shardConfig(r))
+	shard, err := tsdbshard.New(m.files.shardConfig(r))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -142,7 +133,7 @@ func (m *Manager) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r 
 	}
 	permanent := r.retry.permanent
 	m.table.mu.Unlock()
-	m.markBroken(r, reason, permanent)
+	m.registry.markBroken(r, reason, permanent)
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a stopped replica failed", "set", r.set, "err", err)
 	}

@@ -116,7 +116,7 @@ func (m *Manager) rescue(ctx context.Context, set *metasvc.ReplicaSet, from meta
 	if err != nil {
 		return err
 	}
-	rescue, err := tsdbshard.NewRescue(ctx, survey, m.shardConfig(newReplica(set.ID, set.Founder)), set.ReadRange())
+	rescue, err := tsdbshard.NewRescue(ctx, survey, m.files.shardConfig(newReplica(set.ID, set.Founder)), set.ReadRange())
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (m *Manager) replayToSeal(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if err != nil {
 		return nil, err
 	}
-	shard, err := tsdbshard.New(m.shardConfig(r))
+	shard, err := tsdbshard.New(m.files.shardConfig(r))
 	if err != nil {
 		return nil, err
 	}

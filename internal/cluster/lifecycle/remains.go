@@ -82,12 +82,12 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 // readRemains also returns the index of the manifest that it has read.
 func (m *Manager) readRemains(ctx context.Context, set *metasvc.ReplicaSet, id replicaID) (found Remains, index uint64, err error) {
 	if set.Sealed != nil {
-		if sealed, err := m.openFile(set, newReplica(set.ID, id), set.Sealed.File); err == nil {
+		if sealed, err := m.files.openFile(set, newReplica(set.ID, id), set.Sealed.File); err == nil {
 			return Remains{File: true}, 0, sealed.Close()
 		} else if !isPermanent(err) && !errors.Is(err, fs.ErrNotExist) {
 			return found, 0, err
 		}
-		if equal, err := m.substitutes(ctx, set, newReplica(set.ID, id)); len(equal) > 0 || err != nil {
+		if equal, err := m.files.substitutes(ctx, set, newReplica(set.ID, id)); len(equal) > 0 || err != nil {
 			return Remains{File: err == nil}, 0, err
 		}
 	}
@@ -144,7 +144,7 @@ func (m *Manager) survey(ctx context.Context, set setID, id replicaID) (*raftset
 	if err != nil {
 		return nil, nil, err
 	}
-	survey, err := tsdbshard.SurveyBlocks(ctx, m.shardConfig(newReplica(set, id)), remains.Payload, remains.Index)
+	survey, err := tsdbshard.SurveyBlocks(ctx, m.files.shardConfig(newReplica(set, id)), remains.Payload, remains.Index)
 	if err == nil && !remains.Found && survey.Index == remains.Index {
 		err = fs.ErrNotExist
 	}

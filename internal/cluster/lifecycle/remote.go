@@ -42,36 +42,23 @@ const momentCooled moment = "the cold replica is read from the archive, and its 
 // lostAgain is the pause between two attempts to fetch a file that was lost. Each may read all of it.
 const lostAgain = 10 * time.Minute
 
-// hasArchive reports whether an archive may have blocks of a set.
-func (m *Manager) hasArchive(set setID) bool {
-	return m.cfg.Archive != nil && m.cfg.Archive.MayHave(set)
-}
-
 // hasSources reports whether a set's files may be had from elsewhere.
 func (m *Manager) hasSources(set *metasvc.ReplicaSet) bool {
 	return m.peers.hasOthers(set) || set.InArchive()
 }
 
-// remoteFile is tsdbshard.Config.Remote of a set.
-func (m *Manager) remoteFile(set setID, f tsdbshard.FileInfo) durable.RemoteFile {
-	if !m.hasArchive(set) {
-		return nil
-	}
-	return m.cfg.Archive.Open(set, f)
-}
-
 // openRemote serves a sealed replica from the archive.
 func (m *Manager) openRemote(set *metasvc.ReplicaSet, r *replica) error {
-	cfg := m.shardConfig(r)
+	cfg := m.files.shardConfig(r)
 	cfg.Remote = func(f tsdbshard.FileInfo) durable.RemoteFile {
-		if file := m.remoteFile(r.set, f); file != nil {
-			return watchedFile{file, func(err error) { m.noteDamage(r, err) }}
+		if file := m.files.remoteFile(r.set, f); file != nil {
+			return watchedFile{file, func(err error) { m.files.noteDamage(r, err) }}
 		}
 		return nil
 	}
 	sealed, err := tsdbshard.OpenRemote(cfg, set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
 	if err == nil {
-		m.serveSealed(r, sealed, false)
+		m.registry.serveSealed(r, sealed, false)
 	}
 	return err
 }
@@ -146,7 +133,7 @@ func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			m.table.mu.Lock()
 			r.damage.markLost(m.cfg.Now())
 			m.table.mu.Unlock()
-			m.noteDamage(r, fmt.Errorf("%w: the archive has lost the file: %w", tsdbshard.ErrDamaged, err))
+			m.files.noteDamage(r, fmt.Errorf("%w: the archive has lost the file: %w", tsdbshard.ErrDamaged, err))
 		}
 		return err
 	}
@@ -180,7 +167,7 @@ func (m *Manager) joinCold(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 // openDamaged serves what can be read of the archive's file, for a replica that cannot get a whole
 // one for a reason. It returns the reason if the archive has no file either.
 func (m *Manager) openDamaged(ctx context.Context, set *metasvc.ReplicaSet, r *replica, reason error) error {
-	if !m.hasArchive(set.ID) || joins(set, r) {
+	if !m.files.hasArchive(set.ID) || joins(set, r) {
 		return reason
 	}
 	object, err := m.cfg.Archive.Read(ctx, set.ID, tsdbshard.SealedFileInfo(set.Sealed.File), 0)
@@ -199,22 +186,9 @@ func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 	return m.ensureFile(ctx, r, f, m.sourcesOf(set))
 }
 
-// absentBlocks returns the blocks of an open replica that are not in its directory.
-func (m *Manager) absentBlocks(r *replica, shard *tsdbshard.Shard) (absent []tsdbshard.FileInfo) {
-	if !m.hasArchive(r.set) {
-		return nil
-	}
-	for _, f := range shard.Files() {
-		if _, err := os.Stat(filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), f.Name)); errors.Is(err, fs.ErrNotExist) && isNamed(shard.Files(), f) {
-			absent = append(absent, f)
-		}
-	}
-	return absent
-}
-
 // downloadBlocks fetches the blocks that an open replica reads from the archive.
 func (m *Manager) downloadBlocks(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	for _, f := range m.absentBlocks(r, r.shard) {
+	for _, f := range m.files.absentBlocks(r, r.shard) {
 		if err := m.download(ctx, set, r, f); err != nil {
 			return err
 		}
@@ -228,10 +202,10 @@ func (m *Manager) downloadBlocks(ctx context.Context, set *metasvc.ReplicaSet, r
 // restoreBlocks replaces the damaged ones among some blocks of an open replica by those of the archive.
 // It reports whether there were any. isLost says whether an error is for ever.
 func (m *Manager) restoreBlocks(ctx context.Context, r *replica, files []tsdbshard.FileInfo) (mended bool, err error) {
-	if !m.hasArchive(r.set) {
+	if !m.files.hasArchive(r.set) {
 		return false, nil
 	}
-	cfg := m.shardConfig(r)
+	cfg := m.files.shardConfig(r)
 	for _, f := range files {
 		if err := tsdbshard.Scrub(ctx, cfg, f, nil); !errors.Is(err, tsdbshard.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -252,7 +226,7 @@ func isLost(err error) bool { return archive.IsLost(err) || errors.Is(err, tsdbs
 // restoreClosed is restoreBlocks for a replica that could not be opened for a reason. It returns the
 // reason that is left, which is not permanent if another attempt may succeed.
 func (m *Manager) restoreClosed(ctx context.Context, r *replica, reason error) error {
-	if !errors.Is(reason, tsdbshard.ErrDamaged) || !m.hasArchive(r.set) {
+	if !errors.Is(reason, tsdbshard.ErrDamaged) || !m.files.hasArchive(r.set) {
 		return reason
 	}
 	remains, err := m.cfg.Host.Remains(r.set, r.id)
@@ -278,7 +252,7 @@ func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (me
 		return false, err
 	}
 	group := r.group
-	m.markBroken(r, damage, false)
+	m.registry.markBroken(r, damage, false)
 	err = group.Close()
 	m.table.mu.Lock()
 	defer m.table.mu.Unlock()
@@ -319,7 +293,7 @@ func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *ra
 	if err != nil {
 		return err
 	}
-	rescue, err := tsdbshard.ResumeRescue(ctx, m.shardConfig(newReplica(set.ID, set.Founder)), tail.Manifest, tail.Index)
+	rescue, err := tsdbshard.ResumeRescue(ctx, m.files.shardConfig(newReplica(set.ID, set.Founder)), tail.Manifest, tail.Index)
 	if err != nil {
 		return err
 	}

@@ -139,7 +139,7 @@ func hasFailed(g *raftset.Group) bool {
 
 // serveOpen adds a replica that runs on its log to the router.
 func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.Shard) {
-	remote := len(m.absentBlocks(r, shard)) > 0
+	remote := len(m.files.absentBlocks(r, shard)) > 0
 	m.table.mu.Lock()
 	r.remote = remote
 	r.group, r.shard, r.opened = group, shard, time.Now()
@@ -168,33 +168,4 @@ func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
 	base, unpin := m.table.pinBase(set.Base)
 	defer unpin()
 	return tsdbshard.BaseFill(record.Sealed.File, base)
-}
-
-// serveSealed adds a sealed replica to the router, in place of the previous one. The
-// replica's earlier files must then be cleared away. It returns the group that is no
-// longer served, if there was one.
-func (m *Manager) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover bool) *raftset.Group {
-	m.cfg.Replicas.Add(replicas.NewSealed(r.set, sealed))
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	group := r.group
-	r.group, r.shard, r.sealed, r.file = nil, nil, sealed, sealed.File().Hash
-	r.retry.recovered()
-	r.leftover, r.lacksFile, r.fetchFailed = leftover, false, false
-	if r.remote = sealed.IsRemote(); r.remote {
-		r.checked, r.received = time.Time{}, [32]byte{}
-	}
-	return group
-}
-
-// markBroken records why a replica is not open, and tells the router. If failFast is
-// true, requests fail at once. Otherwise they wait, within their deadline, until the
-// replica is reopened.
-func (m *Manager) markBroken(r *replica, reason error, failFast bool) {
-	// Hide it before it is closed, so that no request finds it half closed.
-	m.cfg.Replicas.Break(r.set, reason, failFast)
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	r.group, r.shard, r.sealed, r.remote = nil, nil, nil, false
-	r.retry.markBroken(reason)
 }

@@ -67,7 +67,7 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 		if known {
 			continue
 		}
-		damage, err := m.scrubReplica(ctx, r, sealed, shard, wait)
+		damage, err := m.files.scrubReplica(ctx, r, sealed, shard, wait)
 		if damage == nil && err == nil && sealed != nil {
 			damage, err = m.scrubSummaries(ctx, r, sealed, wait)
 		}
@@ -79,9 +79,9 @@ func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
 		case !m.table.stillOpen(r, sealed, shard):
 			// What was read belongs to the past.
 		case damage != nil:
-			m.noteDamage(r, damage)
+			m.files.noteDamage(r, damage)
 		default:
-			m.noteChecked(r)
+			m.files.noteChecked(r)
 		}
 		m.metrics.scrubDone.Set(float64(i+1) / float64(len(all)))
 	}
@@ -100,11 +100,4 @@ func (m *Manager) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbsh
 		return nil, err
 	}
 	return nil, nil
-}
-
-// noteChecked records that all files of a replica are what their hashes say.
-func (m *Manager) noteChecked(r *replica) {
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	r.checked = m.cfg.Now()
 }

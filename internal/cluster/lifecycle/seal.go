@@ -135,7 +135,7 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	var checksum [32]byte
 	var built *wire.SealedFile
 	if build {
-		cfg := m.shardConfig(r)
+		cfg := m.files.shardConfig(r)
 		cfg.Format = func() quorate.Format { return fileFormat(set, m.cfg.Client.Map().Format()) }
 		cfg.NarrowHistograms = r.seal.narrow
 		built = new(wire.SealedFile)

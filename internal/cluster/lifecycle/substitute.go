@@ -35,63 +35,6 @@ const recordAfter = 5 * time.Minute
 // so the task is repeated with growing pauses, and is not reported as a failure.
 var errUnrecorded = errors.New("the recorded file cannot be had or replaced yet")
 
-// content is what this process has found in a canonical file, by building or by reading it.
-type content struct {
-	file wire.SealedFile
-	// index is that of the seal. The other fields are zero if the file is damaged, or of another seal.
-	index    uint64
-	checksum [32]byte
-}
-
-func (c content) isSealedAs(record *metasvc.SealRecord) bool {
-	return c.file.Bytes > 0 && c.index == record.Index && c.checksum == record.Checksum
-}
-
-// noteContent remembers what a file has. Only the replica's task uses that, so it needs no lock.
-func (r *replica) noteContent(name string, c content) {
-	if r.contents == nil {
-		r.contents = make(map[string]content)
-	}
-	r.contents[name] = c
-}
-
-// hasSealedSamples reports whether a canonical file in a replica's directory has the samples that its
-// set was sealed with. It decodes all of the file, once in each process.
-func (m *Manager) hasSealedSamples(ctx context.Context, set *metasvc.ReplicaSet, r *replica, name string) (wire.SealedFile, bool, error) {
-	c, known := r.contents[name]
-	if !known || c.index != set.Sealed.Index {
-		file, checksum, err := tsdbshard.ChecksumSealed(ctx, m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, name)
-		if err != nil && !errors.Is(err, tsdbshard.ErrDamaged) {
-			return file, false, err
-		}
-		c = content{file: file, index: set.Sealed.Index, checksum: checksum}
-		r.noteContent(name, c)
-	}
-	return c.file, c.isSealedAs(set.Sealed), nil
-}
-
-// substitutes returns the substitutes in a replica's directory. A file that cannot be read is none.
-func (m *Manager) substitutes(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (files []wire.SealedFile, err error) {
-	names, err := m.besideFile(set, r)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		if !isSealedName(name) {
-			continue
-		}
-		switch file, equal, err := m.hasSealedSamples(ctx, set, r, name); {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case err != nil:
-			m.logger.Warn("a canonical file cannot be read", "set", r.set, "replica", r.id, "err", err)
-		case equal:
-			files = append(files, file)
-		}
-	}
-	return files, nil
-}
-
 // fetchEqual fetches the recorded file of a sealed set or, if no source has it, the substitute of
 // another member. So a set can be repaired and moved before its metadata can record a new file.
 func (m *Manager) fetchEqual(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (wire.SealedFile, error) {
@@ -124,7 +67,7 @@ func (m *Manager) fetchSubstitute(ctx context.Context, set *metasvc.ReplicaSet, 
 		return wire.SealedFile{}, err
 	}
 	delete(r.contents, offered.Name)
-	file, equal, err := m.hasSealedSamples(ctx, set, r, offered.Name)
+	file, equal, err := m.files.hasSealedSamples(ctx, set, r, offered.Name)
 	if err != nil || equal {
 		return file, err
 	}
@@ -140,7 +83,7 @@ func (m *Manager) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	own, equal, err := r.sealed.File(), false, error(nil)
 	if !r.remote {
 		// The file may have been opened by an earlier record, of another history.
-		_, equal, err = m.hasSealedSamples(ctx, set, r, tsdbshard.SealedFileName(own))
+		_, equal, err = m.files.hasSealedSamples(ctx, set, r, tsdbshard.SealedFileName(own))
 	}
 	if err != nil {
 		return err
@@ -151,7 +94,7 @@ func (m *Manager) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	m.table.mu.Lock()
 	r.leftover = true // the substitute, or the part of a fetch
 	m.table.mu.Unlock()
-	if err = m.verify(ctx, set, r); err != nil {
+	if err = m.files.verify(ctx, set, r); err != nil {
 		err = m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
 	}
 	switch {
@@ -181,9 +124,9 @@ func (m *Manager) recordSubstitute(ctx context.Context, set *metasvc.ReplicaSet,
 		return errUnrecorded
 	}
 	// The logs are given up for this file, and it may have waited for days.
-	if err := tsdbshard.VerifySealed(ctx, m.shardConfig(r), own); err != nil {
+	if err := tsdbshard.VerifySealed(ctx, m.files.shardConfig(r), own); err != nil {
 		if errors.Is(err, tsdbshard.ErrDamaged) {
-			m.noteDamage(r, err)
+			m.files.noteDamage(r, err)
 		}
 		return err
 	}
@@ -222,7 +165,7 @@ func (m *Manager) giveUpSubstitute(set *metasvc.ReplicaSet, r *replica, damage e
 // closeFile stops serving a sealed replica's file, for a reason. The next task looks for a file anew.
 func (m *Manager) closeFile(r *replica, reason error) error {
 	sealed := r.sealed
-	m.markBroken(r, reason, false)
+	m.registry.markBroken(r, reason, false)
 	m.table.mu.Lock()
 	r.damage.repaired()
 	m.table.mu.Unlock()

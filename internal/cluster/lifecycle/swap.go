@@ -37,20 +37,20 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			// Its own samples are not known to be the agreed ones. Serving none is better
 			// than serving those.
 			group := r.group
-			m.markBroken(r, err, !m.hasSources(set))
+			m.registry.markBroken(r, err, !m.hasSources(set))
 			return errors.Join(err, group.Close())
 		}
 		return err
 	}
-	m.noteChecked(r)
+	m.files.noteChecked(r)
 	if err := m.cfg.moment(momentVerified); err != nil {
 		return err
 	}
-	sealed, err := m.openFile(set, r, file)
+	sealed, err := m.files.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
-	group := m.serveSealed(r, sealed, true)
+	group := m.registry.serveSealed(r, sealed, true)
 	if err := m.cfg.moment(momentServed); err != nil {
 		return errors.Join(err, group.Close())
 	}
@@ -68,7 +68,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // errNoFile if the replica cannot produce either from what is open here.
 func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (none wire.SealedFile, _ error) {
 	differs := m.differs(set, r)
-	err := m.verify(ctx, set, r)
+	err := m.files.verify(ctx, set, r)
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged):
 		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
@@ -77,7 +77,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	case !errors.Is(err, fs.ErrNotExist):
 		return set.Sealed.File, err
 	}
-	switch equal, err := m.substitutes(ctx, set, r); {
+	switch equal, err := m.files.substitutes(ctx, set, r); {
 	case err != nil:
 		return none, err
 	case len(equal) > 0:
@@ -107,7 +107,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 // could build it. That is less work, and all nodes then serve the file that the leader
 // has verified.
 func (m *Manager) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
-	others := m.hasSources(set) || r.group == nil && m.hasArchive(set.ID) // a lost object may have been put back
+	others := m.hasSources(set) || r.group == nil && m.files.hasArchive(set.ID) // a lost object may have been put back
 	m.table.mu.Lock()
 	defer m.table.mu.Unlock()
 	r.lacksFile = others && !r.fetchFailed
@@ -141,23 +141,6 @@ func (m *Manager) differs(set *metasvc.ReplicaSet, r *replica) bool {
 	m.logger.Error("replica differs from what its set was sealed as", "set", r.set, "replica", r.id,
 		"own", fmt.Sprintf("%x", own[:8]), "sealed", fmt.Sprintf("%x", set.Sealed.Checksum[:8]))
 	return true
-}
-
-// verify returns nil if the canonical file is here and this process has built it,
-// received it, or verified its hash. The error wraps fs.ErrNotExist,
-// tsdbshard.ErrDamaged, or the disk's error.
-func (m *Manager) verify(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if _, err := os.Stat(m.canonicalPath(set, r)); err != nil {
-		return err
-	}
-	if r.seal.built != nil && r.seal.built.Hash == set.Sealed.File.Hash || r.received == set.Sealed.File.Hash {
-		return nil
-	}
-	return tsdbshard.VerifySealed(ctx, m.shardConfig(r), set.Sealed.File)
-}
-
-func (m *Manager) canonicalPath(set *metasvc.ReplicaSet, r *replica) string {
-	return filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(set.Sealed.File))
 }
 
 // rebuild builds the canonical file from the replica's own samples. After it, r.seal.built is the
@@ -223,16 +206,12 @@ func (m *Manager) checkSpace(set *metasvc.ReplicaSet, r *replica) error {
 	return nil
 }
 
-func (m *Manager) openFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) (*tsdbshard.Sealed, error) {
-	return tsdbshard.OpenSealed(m.shardConfig(r), set.Sealed.Index, set.Bounds.Range, file)
-}
-
 // openSealed opens a sealed replica after a restart, or when its file has arrived. It
 // also finds and completes an interrupted swap.
 func (m *Manager) openSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	err := m.openFromFile(ctx, set, r)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, errNotYet) {
-		m.markBroken(r, err, true)
+		m.registry.markBroken(r, err, true)
 	}
 	return err
 }
@@ -242,21 +221,21 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if err != nil {
 		return err
 	}
-	there, err := exists(m.canonicalPath(set, r))
+	there, err := exists(m.files.canonicalPath(set, r))
 	if err != nil {
 		return err
 	}
 	if !there {
 		return m.openWithoutFile(ctx, set, r, logged)
 	}
-	beside, err := m.besideFile(set, r)
+	beside, err := m.files.besideFile(set, r)
 	if err != nil {
 		return err
 	}
 	leftover := logged || len(beside) > 0
 	if leftover {
 		// The file will replace the log, so verify all of it first.
-		err = m.verify(ctx, set, r)
+		err = m.files.verify(ctx, set, r)
 	}
 	name := tsdbshard.SealedFileName(set.Sealed.File)
 	switch {
@@ -267,7 +246,7 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 		return m.obtain(ctx, set, r, logged)
 	case errors.Is(err, tsdbshard.ErrDamaged):
 		// There is no other copy, so serve what can be read, and touch nothing else.
-		m.noteDamage(r, err)
+		m.files.noteDamage(r, err)
 		leftover = false
 	case err != nil:
 		return err
@@ -281,13 +260,13 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 
 // openWithoutFile opens a sealed replica that does not have the recorded file.
 func (m *Manager) openWithoutFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
-	switch equal, err := m.substitutes(ctx, set, r); {
+	switch equal, err := m.files.substitutes(ctx, set, r); {
 	case err != nil:
 		return err
 	case len(equal) > 0:
-		m.noteChecked(r)
+		m.files.noteChecked(r)
 		return m.serveFile(set, r, equal[0], true)
-	case !logged && set.InArchive() && m.hasArchive(set.ID):
+	case !logged && set.InArchive() && m.files.hasArchive(set.ID):
 		return m.openRemote(set, r)
 	}
 	err := m.obtain(ctx, set, r, logged)
@@ -299,11 +278,11 @@ func (m *Manager) openWithoutFile(ctx context.Context, set *metasvc.ReplicaSet, 
 
 // serveFile serves a closed replica from a file. If leftover is true, its other files are cleared next.
 func (m *Manager) serveFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile, leftover bool) error {
-	sealed, err := m.openFile(set, r, file)
+	sealed, err := m.files.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
-	m.serveSealed(r, sealed, leftover)
+	m.registry.serveSealed(r, sealed, leftover)
 	m.logger.Debug("sealed replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "samples", file.Samples)
 	return nil
 }
@@ -322,20 +301,6 @@ func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 		return err
 	}
 	return m.serveFile(set, r, *r.seal.built, true)
-}
-
-// besideFile lists the other files in the directory of a sealed replica's file.
-func (m *Manager) besideFile(set *metasvc.ReplicaSet, r *replica) (names []string, err error) {
-	entries, err := os.ReadDir(setDir(m.cfg.DataDir, r.set, r.id))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	for _, e := range entries {
-		if set.Sealed == nil || e.Name() != tsdbshard.SealedFileName(set.Sealed.File) {
-			names = append(names, e.Name())
-		}
-	}
-	return names, err
 }
 
 // clear moves a sealed replica's earlier files to the trash: first its log, which never

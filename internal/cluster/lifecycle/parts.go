@@ -1,0 +1,18 @@
+package lifecycle
+
+// executors are the parts that run the tasks, and the two that they share. Each uses only those
+// above it, and none knows the Manager.
+type executors struct {
+	registry *registry
+	files    *replicaFiles
+}
+
+// buildParts builds the executors, and the background jobs that use them.
+func (m *Manager) buildParts() {
+	cfg := m.cfg
+	m.registry = &registry{Registry: cfg.Replicas, table: m.table}
+	m.files = &replicaFiles{
+		dataDir: cfg.DataDir, shards: m.shards, archive: cfg.Archive, space: m.space, table: m.table,
+		wake: m.wake, now: cfg.Now, logger: m.logger, metrics: m.metrics,
+	}
+}
