@@ -55,7 +55,7 @@ func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	var errs []error
 	for _, o := range offers {
 		nodes := append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...)
-		err := m.fetcher.stage(ctx, m.files.shardConfig(r), o.info.Payload, m.orArchive(set.ID, nodes))
+		err := m.fetcher.stage(ctx, m.files.shardConfig(r), o.info.Payload, m.downloader.orArchive(set.ID, nodes))
 		if err == nil {
 			return m.plantSeed(ctx, r, o)
 		}
@@ -88,43 +88,9 @@ func (m *Manager) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *re
 	return nil
 }
 
-// fetchSealed fetches a sealed set's canonical file from another node. A replica needs
-// that if it is new, has not built the file, has different samples, or has lost or
-// damaged the file. If no node gives the file, the next task builds it from the
-// replica's own samples, if that is possible.
-func (m *Manager) fetchSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	_, err := m.fetchEqual(ctx, set, r)
-	if ctx.Err() != nil {
-		return err
-	}
-	m.table.mu.Lock()
-	r.lacksFile, r.fetchFailed = false, err != nil
-	m.table.mu.Unlock()
-	return err
-}
-
 // FetchManifest fetches the files of a manifest that node from is about to install
 // here, so that the installation itself is quick. It is used as
 // raftset.HostConfig.Fetch.
 func (m *Manager) FetchManifest(ctx context.Context, set quorate.ReplicaSetID, id quorate.ReplicaID, from quorate.NodeID, payload []byte) error {
-	m.table.mu.Lock()
-	r := m.table.replicas[set]
-	m.table.mu.Unlock()
-	if r == nil || r.id != id || m.cfg.Peers == nil {
-		return quorate.Errorf(quorate.Unavailable, "set %v: replica %v is not open here", set, id)
-	}
-	select {
-	case r.staging <- struct{}{}:
-		defer func() { <-r.staging }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	sources := []quorate.NodeID{from}
-	if record := m.cfg.Client.Map().Set(set); record != nil {
-		sources = append(sources, m.peers.others(record, from)...)
-	}
-	if err := m.fetcher.stage(ctx, m.files.shardConfig(r), payload, m.orArchive(set, sources)); err != nil {
-		return fmt.Errorf("fetch a manifest of set %v: %w", set, err)
-	}
-	return m.cfg.moment(momentStaged)
+	return m.downloader.fetchManifest(ctx, set, id, from, payload)
 }

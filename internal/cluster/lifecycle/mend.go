@@ -76,7 +76,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if rebuilds, err := m.giveUpSubstitute(set, r, found); rebuilds || err != nil {
 		return err
 	}
-	if !m.hasSources(set) {
+	if !m.downloader.hasSources(set) {
 		m.table.mu.Lock()
 		r.damage.markOnlyCopy()
 		m.table.mu.Unlock()
@@ -95,7 +95,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, damage error) error {
 	m.cfg.Replicas.Break(r.set, damage, false)
 	damaged := r.sealed.File()
-	file, err := m.fetchEqual(ctx, set, r)
+	file, err := m.downloader.fetchEqual(ctx, set, r)
 	if err == nil {
 		err = m.switchFile(set, r, file)
 	}
@@ -107,7 +107,7 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	m.metrics.mended.Inc()
 	m.logger.Info("damaged file was replaced", "set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(file))
 	if file != damaged { // so the new file has not taken its name
-		return m.setAside(r, tsdbshard.SealedFileName(damaged), damage)
+		return m.downloader.setAside(r, tsdbshard.SealedFileName(damaged), damage)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		return errors.Join(errNotYet, err)
 	}
 	if err != nil {
-		if err = m.restoreClosed(ctx, r, err); ctx.Err() == nil {
+		if err = m.downloader.restoreClosed(ctx, r, err); ctx.Err() == nil {
 			m.table.mu.Lock()
 			r.retry.openFailed(err)
 			m.table.mu.Unlock()

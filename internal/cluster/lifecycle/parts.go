@@ -3,8 +3,9 @@ package lifecycle
 // executors are the parts that run the tasks, and the two that they share. Each uses only those
 // above it, and none knows the Manager.
 type executors struct {
-	registry *registry
-	files    *replicaFiles
+	registry   *registry
+	files      *replicaFiles
+	downloader *downloader
 }
 
 // buildParts builds the executors, and the background jobs that use them.
@@ -14,5 +15,11 @@ func (m *Manager) buildParts() {
 	m.files = &replicaFiles{
 		dataDir: cfg.DataDir, shards: m.shards, archive: cfg.Archive, space: m.space, table: m.table,
 		wake: m.wake, now: cfg.Now, logger: m.logger, metrics: m.metrics,
+	}
+	m.downloader = &downloader{
+		dataDir: cfg.DataDir, lowSpace: cfg.Space.Low, client: cfg.Client, host: cfg.Host, space: m.space, peers: m.peers,
+		fetcher: m.fetcher,
+		table:   m.table, files: m.files,
+		now: cfg.Now, moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 }

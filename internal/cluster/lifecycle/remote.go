@@ -42,11 +42,6 @@ const momentCooled moment = "the cold replica is read from the archive, and its 
 // lostAgain is the pause between two attempts to fetch a file that was lost. Each may read all of it.
 const lostAgain = 10 * time.Minute
 
-// hasSources reports whether a set's files may be had from elsewhere.
-func (m *Manager) hasSources(set *metasvc.ReplicaSet) bool {
-	return m.peers.hasOthers(set) || set.InArchive()
-}
-
 // openRemote serves a sealed replica from the archive.
 func (m *Manager) openRemote(set *metasvc.ReplicaSet, r *replica) error {
 	cfg := m.files.shardConfig(r)
@@ -128,7 +123,7 @@ func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // warm fetches the file of a sealed replica that is read from the archive, and is not cold.
 func (m *Manager) warm(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	file := tsdbshard.SealedFileInfo(set.Sealed.File)
-	if err := m.download(ctx, set, r, file); err != nil {
+	if err := m.downloader.download(ctx, set, r, file); err != nil {
 		if isLost(err) {
 			m.table.mu.Lock()
 			r.damage.markLost(m.cfg.Now())
@@ -155,7 +150,7 @@ func (m *Manager) joinCold(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 		}
 		return m.reportJoined(ctx, set, r)
 	}
-	switch err := m.ensureFile(ctx, r, file, []quorate.NodeID{leaves.Node}); {
+	switch err := m.downloader.ensureFile(ctx, r, file, []quorate.NodeID{leaves.Node}); {
 	case err == nil:
 		return m.switchFile(set, r, set.Sealed.File)
 	case isDisk(err) || ctx.Err() != nil:
@@ -177,76 +172,10 @@ func (m *Manager) openDamaged(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	return errors.Join(object.Close(), m.openRemote(set, r))
 }
 
-// download fetches a block that can be read from the archive meanwhile, and puts it in place. That
-// is not worth the space that writes need.
-func (m *Manager) download(ctx context.Context, set *metasvc.ReplicaSet, r *replica, f tsdbshard.FileInfo) error {
-	if m.space.Free()-int64(f.Bytes) < m.cfg.Space.Low { //nolint:gosec // a file's size
-		return quorate.Errorf(quorate.Unavailable, "set %v stays in the archive: its %d bytes would leave less than storage.low_space_bytes free", r.set, f.Bytes)
-	}
-	return m.ensureFile(ctx, r, f, m.sourcesOf(set))
-}
-
-// downloadBlocks fetches the blocks that an open replica reads from the archive.
-func (m *Manager) downloadBlocks(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	for _, f := range m.files.absentBlocks(r, r.shard) {
-		if err := m.download(ctx, set, r, f); err != nil {
-			return err
-		}
-	}
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	r.remote = false
-	return nil
-}
-
-// restoreBlocks replaces the damaged ones among some blocks of an open replica by those of the archive.
-// It reports whether there were any. isLost says whether an error is for ever.
-func (m *Manager) restoreBlocks(ctx context.Context, r *replica, files []tsdbshard.FileInfo) (mended bool, err error) {
-	if !m.files.hasArchive(r.set) {
-		return false, nil
-	}
-	cfg := m.files.shardConfig(r)
-	for _, f := range files {
-		if err := tsdbshard.Scrub(ctx, cfg, f, nil); !errors.Is(err, tsdbshard.ErrDamaged) && !errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err := m.ensureFile(ctx, r, f, []quorate.NodeID{theArchive}); err != nil {
-			return false, err
-		}
-		mended = true
-		m.metrics.mended.Inc()
-		m.logger.Info("damaged block was replaced by the archive's", "set", r.set, "replica", r.id, "file", f.Name)
-	}
-	return mended, nil
-}
-
-// isLost reports whether an error of a fetch says that the archive has no whole copy.
-func isLost(err error) bool { return archive.IsLost(err) || errors.Is(err, tsdbshard.ErrDamaged) }
-
-// restoreClosed is restoreBlocks for a replica that could not be opened for a reason. It returns the
-// reason that is left, which is not permanent if another attempt may succeed.
-func (m *Manager) restoreClosed(ctx context.Context, r *replica, reason error) error {
-	if !errors.Is(reason, tsdbshard.ErrDamaged) || !m.files.hasArchive(r.set) {
-		return reason
-	}
-	remains, err := m.cfg.Host.Remains(r.set, r.id)
-	if err != nil {
-		return reason
-	}
-	files, _ := tsdbshard.FilesOf(remains.Payload) // none, if that is the damage
-	switch mended, err := m.restoreBlocks(ctx, r, files); {
-	case mended:
-		return fmt.Errorf("%w: %s", errNotYet, reason.Error())
-	case err != nil && !isLost(err):
-		return fmt.Errorf("%s; %w", reason.Error(), err)
-	}
-	return reason
-}
-
 // restoreOpen is restoreBlocks for a replica that runs. It closes the replica if it has mended it,
 // because the shard still has the damaged files open.
 func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (mended bool, err error) {
-	if mended, err = m.restoreBlocks(ctx, r, r.shard.Files()); isLost(err) {
+	if mended, err = m.downloader.restoreBlocks(ctx, r, r.shard.Files()); isLost(err) {
 		return false, nil
 	} else if !mended {
 		return false, err

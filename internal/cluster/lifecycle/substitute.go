@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -35,48 +32,6 @@ const recordAfter = 5 * time.Minute
 // so the task is repeated with growing pauses, and is not reported as a failure.
 var errUnrecorded = errors.New("the recorded file cannot be had or replaced yet")
 
-// fetchEqual fetches the recorded file of a sealed set or, if no source has it, the substitute of
-// another member. So a set can be repaired and moved before its metadata can record a new file.
-func (m *Manager) fetchEqual(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (wire.SealedFile, error) {
-	missing := m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
-	if missing == nil || isDisk(missing) {
-		return set.Sealed.File, missing
-	}
-	for _, node := range m.peers.others(set) {
-		offered, ok := m.peers.askSealedFile(ctx, set.ID, node)
-		if !ok || offered.SHA256 == set.Sealed.File.Hash {
-			continue
-		}
-		file, err := m.fetchSubstitute(ctx, set, r, offered, node)
-		if err == nil {
-			return file, nil
-		}
-		missing = errors.Join(missing, err)
-	}
-	return wire.SealedFile{}, missing
-}
-
-// fetchSubstitute fetches the file that a node serves, and keeps it only if it is a substitute.
-func (m *Manager) fetchSubstitute(ctx context.Context, set *metasvc.ReplicaSet, r *replica, offered tsdbshard.FileInfo, node quorate.NodeID) (wire.SealedFile, error) {
-	path := filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), offered.Name)
-	own, err := exists(path)
-	if err == nil {
-		err = m.ensureFile(ctx, r, offered, []quorate.NodeID{node})
-	}
-	if err != nil {
-		return wire.SealedFile{}, err
-	}
-	delete(r.contents, offered.Name)
-	file, equal, err := m.files.hasSealedSamples(ctx, set, r, offered.Name)
-	if err != nil || equal {
-		return file, err
-	}
-	if !own { // its own file may have to be kept for salvage
-		err = os.Remove(path)
-	}
-	return file, errors.Join(fmt.Errorf("the file of node %v has other samples than set %v was sealed with", node, r.set), err)
-}
-
 // unify ends the use of a substitute. The replica takes the recorded file if a source has it. Otherwise
 // the metadata record the substitute, and the other members take that. Only then is anything cleared.
 func (m *Manager) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
@@ -95,7 +50,7 @@ func (m *Manager) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	r.leftover = true // the substitute, or the part of a fetch
 	m.table.mu.Unlock()
 	if err = m.files.verify(ctx, set, r); err != nil {
-		err = m.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.sourcesOf(set))
+		err = m.downloader.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.downloader.sourcesOf(set))
 	}
 	switch {
 	case err == nil:
@@ -159,7 +114,7 @@ func (m *Manager) giveUpSubstitute(set *metasvc.ReplicaSet, r *replica, damage e
 		return false, err
 	}
 	name := tsdbshard.SealedFileName(r.sealed.File())
-	return true, errors.Join(m.closeFile(r, damage), m.setAside(r, name, damage))
+	return true, errors.Join(m.closeFile(r, damage), m.downloader.setAside(r, name, damage))
 }
 
 // closeFile stops serving a sealed replica's file, for a reason. The next task looks for a file anew.

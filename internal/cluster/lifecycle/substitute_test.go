@@ -388,7 +388,7 @@ func TestAFileOfAPeerIsKeptOnlyIfItHasTheSealedSamples(t *testing.T) {
 		m.peers.port, m.fetcher.peers = peer, peer
 		set.Members = append(slices.Clip(set.Members), metasvc.Member{Node: nodeNamed("b"), Replica: 99})
 
-		_, err = m.fetchEqual(t.Context(), &set, newReplica(set.ID, set.Members[0].Replica))
+		_, err = m.downloader.fetchEqual(t.Context(), &set, newReplica(set.ID, set.Members[0].Replica))
 		require.ErrorContains(t, err, "has other samples")
 		require.NoFileExists(t, filepath.Join(filepath.Dir(own), filepath.Base(other)))
 	})

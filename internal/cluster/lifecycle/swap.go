@@ -37,7 +37,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			// Its own samples are not known to be the agreed ones. Serving none is better
 			// than serving those.
 			group := r.group
-			m.registry.markBroken(r, err, !m.hasSources(set))
+			m.registry.markBroken(r, err, !m.downloader.hasSources(set))
 			return errors.Join(err, group.Close())
 		}
 		return err
@@ -71,7 +71,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	err := m.files.verify(ctx, set, r)
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged):
-		if err := m.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
+		if err := m.downloader.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
 			return none, err
 		}
 	case !errors.Is(err, fs.ErrNotExist):
@@ -84,7 +84,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return equal[0], nil
 	case differs:
 		return none, fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
-	case m.wantsFetch(set, r):
+	case m.downloader.wantsFetch(set, r):
 		return none, errNotYet
 	}
 	select {
@@ -100,19 +100,6 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		return none, err
 	}
 	return *r.seal.built, nil
-}
-
-// wantsFetch requests that a sealed set's file is fetched next, if another node may
-// have it and the last attempt did not fail. A replica fetches the file even if it
-// could build it. That is less work, and all nodes then serve the file that the leader
-// has verified.
-func (m *Manager) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
-	others := m.hasSources(set) || r.group == nil && m.files.hasArchive(set.ID) // a lost object may have been put back
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	r.lacksFile = others && !r.fetchFailed
-	r.fetchFailed = false
-	return r.lacksFile
 }
 
 // ownChecksum returns the checksum of the replica's own samples at the seal.
@@ -239,8 +226,8 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 	}
 	name := tsdbshard.SealedFileName(set.Sealed.File)
 	switch {
-	case errors.Is(err, tsdbshard.ErrDamaged) && (logged || m.hasSources(set)):
-		if err := m.setAside(r, name, err); err != nil {
+	case errors.Is(err, tsdbshard.ErrDamaged) && (logged || m.downloader.hasSources(set)):
+		if err := m.downloader.setAside(r, name, err); err != nil {
 			return err
 		}
 		return m.obtain(ctx, set, r, logged)
@@ -252,8 +239,8 @@ func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *
 		return err
 	}
 	err = m.serveFile(set, r, set.Sealed.File, leftover)
-	if errors.Is(err, tsdbshard.ErrDamaged) && m.hasSources(set) {
-		return cmp.Or(m.setAside(r, name, err), errNotYet) // from another node, next
+	if errors.Is(err, tsdbshard.ErrDamaged) && m.downloader.hasSources(set) {
+		return cmp.Or(m.downloader.setAside(r, name, err), errNotYet) // from another node, next
 	}
 	return err
 }
@@ -292,7 +279,7 @@ func (m *Manager) serveFile(set *metasvc.ReplicaSet, r *replica, file wire.Seale
 func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
 	m.differs(set, r) // counts, however it is mended
 	switch {
-	case m.wantsFetch(set, r):
+	case m.downloader.wantsFetch(set, r):
 		return errNotYet
 	case !logged:
 		return fmt.Errorf("set %v: %w, and its log is gone", r.set, errNoFile)
@@ -333,4 +320,21 @@ func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	m.logger.Info("set is sealed and served from its file", "set", r.set, "replica", r.id, "range", set.Bounds.Range,
 		"series", set.Sealed.File.Series, "samples", set.Sealed.File.Samples, "bytes", set.Sealed.File.Bytes, "trash", entry)
 	return m.cfg.moment(momentCleared)
+}
+
+// switchFile lets a sealed replica serve a file that it has fetched, and closes the previous one.
+func (m *Manager) switchFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) error {
+	sealed, err := m.files.openFile(set, r, file)
+	if err != nil {
+		return err
+	}
+	previous := r.sealed
+	m.table.mu.Lock()
+	r.damage.repaired()
+	m.table.mu.Unlock()
+	m.registry.serveSealed(r, sealed, r.leftover)
+	if err := previous.Close(); err != nil {
+		m.logger.Warn("closing a replaced file failed", "set", r.set, "err", err)
+	}
+	return nil
 }

@@ -76,7 +76,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workJoin:
 		t.run, t.lane = m.join, m.fetchers
 	case workFetch:
-		t.run, t.lane = m.fetchSealed, m.fetchers
+		t.run, t.lane = m.downloader.fetchSealed, m.fetchers
 	case workJoined:
 		t.run, t.lane = m.reportJoined, m.openers
 	case workJoinCold:
@@ -102,7 +102,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workWarm:
 		t.run, t.lane = m.warm, m.fetchers
 	case workDownload:
-		t.run, t.lane = m.downloadBlocks, m.fetchers
+		t.run, t.lane = m.downloader.downloadBlocks, m.fetchers
 	}
 	return t
 }
