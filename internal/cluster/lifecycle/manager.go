@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/waiting"
@@ -72,7 +70,6 @@ type Manager struct {
 	// openers run quick tasks. workers run tasks that read all samples of a set.
 	// fetchers run tasks that wait for other nodes.
 	openers, workers, fetchers *lane
-	sealMemory                 *semaphore.Weighted // of Config.SealBytes
 	// wake tells Run that there may be something to do.
 	wake signal
 }
@@ -89,7 +86,6 @@ func New(cfg Config) (*Manager, error) {
 		openers: newLane(cfg.Openers), workers: newLane(cfg.Workers), fetchers: newLane(cfg.Fetchers),
 		wake: make(signal, 1),
 	}
-	m.sealMemory = semaphore.NewWeighted(cfg.SealBytes)
 	m.shards = tsdbshard.Config{
 		Disk: cfg.Disk, Logger: cfg.Logger, Workers: cfg.Processors, FlushMerges: cfg.Flush.flushMerges(),
 		Cache: block.NewCache(cfg.PageCacheBytes), Files: durable.NewOpenFiles(durable.SpareDescriptors()),

@@ -117,7 +117,7 @@ func TestASealWaitsForTheCurrentBucketOnlyAfterAStart(t *testing.T) {
 		r := newRig(t)
 		m := &Manager{table: newTable(), cfg: r.manager.cfg, started: time.Now().Add(time.Hour)} // which has opened nothing
 		m.cfg.Now = func() time.Time { return time.UnixMilli(bucketStart) }
-		if err := m.seal(t.Context(), r.set(), nil); !errors.Is(err, errNotYet) {
+		if err := m.sealUnlessStarting(t.Context(), r.set(), nil); !errors.Is(err, errNotYet) {
 			t.Errorf("the seal ends with %v", err)
 		}
 		if m.started = time.Now().Add(-2 * longestStart); m.isStarting() {

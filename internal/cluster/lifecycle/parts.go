@@ -1,11 +1,14 @@
 package lifecycle
 
+import "golang.org/x/sync/semaphore"
+
 // executors are the parts that run the tasks, and the two that they share. Each uses only those
 // above it, and none knows the Manager.
 type executors struct {
 	registry   *registry
 	files      *replicaFiles
 	downloader *downloader
+	sealer     *sealer
 }
 
 // buildParts builds the executors, and the background jobs that use them.
@@ -21,5 +24,11 @@ func (m *Manager) buildParts() {
 		fetcher: m.fetcher,
 		table:   m.table, files: m.files,
 		now: cfg.Now, moment: cfg.moment, logger: m.logger, metrics: m.metrics,
+	}
+	m.sealer = &sealer{
+		dataDir: cfg.DataDir, sealBytes: cfg.SealBytes, sealMemory: semaphore.NewWeighted(cfg.SealBytes), client: cfg.Client,
+		host: cfg.Host, space: m.space,
+		table: m.table, files: m.files,
+		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -137,35 +136,4 @@ func (m *Manager) rescue(ctx context.Context, set *metasvc.ReplicaSet, from meta
 func beginAfter(start *raftset.Refounding, index, term uint64) {
 	start.Index = max(start.Index, (index>>refoundIndexShift+1)<<refoundIndexShift)
 	start.Term = max(start.Term, (term>>refoundTermShift+1)<<refoundTermShift)
-}
-
-// replayToSeal loads a closed replica of a sealed set, and applies its log up to the seal.
-// That needs no leader: the map says that the seal is committed, and the checksum shows
-// whether this log has the same entries. The caller closes the shard.
-func (m *Manager) replayToSeal(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (*tsdbshard.Shard, error) {
-	remains, err := m.cfg.Host.Remains(r.set, r.id)
-	if err == nil {
-		err = remains.Damage
-	}
-	if err != nil {
-		return nil, err
-	}
-	shard, err := tsdbshard.New(m.files.shardConfig(r))
-	if err != nil {
-		return nil, err
-	}
-	if err := shard.Open(ctx, remains.Payload, remains.Index); err != nil {
-		return nil, err
-	}
-	_, err = remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, gap bool) error { //nolint:contextcheck // Apply takes no context
-		if gap || e.Index > set.Sealed.Index {
-			return nil
-		}
-		_, err := shard.ApplyBatch([]quorate.LogEntry{e})
-		return err
-	})
-	if err != nil {
-		return nil, errors.Join(err, shard.Close())
-	}
-	return shard, nil
 }

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -31,54 +35,55 @@ func reportOf(set *metasvc.ReplicaSet, replica quorate.ReplicaID) *metasvc.SealR
 	return nil
 }
 
+// sealer computes the checksum of a replica's own samples, and builds the canonical file from them:
+// at the seal, and again if the file is lost (rebuild.go).
+type sealer struct {
+	dataDir    string
+	sealBytes  int64
+	sealMemory *semaphore.Weighted // of sealBytes
+	client     *metasvc.Client
+	host       *raftset.Host
+	space      *space.Meter
+	table      *table
+	files      *replicaFiles
+
+	moment  func(moment) error
+	logger  *slog.Logger
+	metrics *metrics
+}
+
 // seal executes the intent to seal (PROTOCOL 14). The leader writes the seal to the
 // set's log. Every replica computes the checksum of its own samples. The leader also
 // builds the canonical file. Then the replica reports to the map. Raft continues to
 // run.
-func (m *Manager) seal(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if m.isStarting() {
-		return errNotYet
-	}
+func (s *sealer) seal(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	intent := set.Sealing()
-	m.table.mu.Lock()
+	s.table.mu.Lock()
 	if r.seal.intent != intent.ID {
 		r.seal = sealing{intent: intent.ID}
 	}
-	m.table.mu.Unlock()
+	s.table.mu.Unlock()
 	start := time.Now()
 	info, err := sealLog(ctx, intent, r)
 	if err != nil {
 		return err
 	}
-	if err := m.cfg.moment(momentSealed); err != nil {
+	if err := s.moment(momentSealed); err != nil {
 		return err
 	}
 	_, leads := r.group.Leadership()
-	if err := m.examine(ctx, set, r, r.shard, info, leads); err != nil {
+	if err := s.examine(ctx, set, r, r.shard, info, leads); err != nil {
 		return fmt.Errorf("examine the samples of set %v: %w", r.set, err)
 	}
 	report := metasvc.SealReport{Intent: info.Seal.Intent, Index: info.Index, Checksum: r.seal.checksum, File: r.seal.built}
-	if err := m.cfg.Client.ReportSeal(ctx, r.set, r.id, report); err != nil {
+	if err := s.client.ReportSeal(ctx, r.set, r.id, report); err != nil {
 		return fmt.Errorf("report the seal of set %v: %w", r.set, err)
 	}
 	took := time.Since(start)
-	m.metrics.sealSeconds.Observe(took.Seconds())
-	m.logger.Info("seal reported", "set", r.set, "replica", r.id, "index", info.Index,
+	s.metrics.sealSeconds.Observe(took.Seconds())
+	s.logger.Info("seal reported", "set", r.set, "replica", r.id, "index", info.Index,
 		"checksum", fmt.Sprintf("%x", r.seal.checksum[:8]), "built", r.seal.built != nil, "took", took)
-	return m.cfg.moment(momentReported)
-}
-
-// longestStart is for how long after a start seals may wait for the current bucket.
-const longestStart = 30 * time.Second
-
-// isStarting reports whether the open buckets are still being loaded after a start. A seal would take
-// half of the cores from that, because no writes arrive yet that it could yield to.
-func (m *Manager) isStarting() bool {
-	if time.Since(m.started) > longestStart {
-		return false
-	}
-	err := m.Ready(m.cfg.Now().UnixMilli())
-	return errors.Is(err, errNotOpen) || errors.Is(err, errReplaying)
+	return s.moment(momentReported)
 }
 
 // sealLog returns the position of the seal in the set's log. If the log has none yet,
@@ -113,21 +118,21 @@ func sealLog(ctx context.Context, intent *metasvc.Intent, r *replica) (tsdbshard
 // examine computes the parts of the report that this process does not have yet. The log
 // has no samples after the seal, so a view that is taken now has exactly the sealed
 // samples.
-func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *replica, shard *tsdbshard.Shard, info tsdbshard.SealInfo, build bool) error {
+func (s *sealer) examine(ctx context.Context, set *metasvc.ReplicaSet, r *replica, shard *tsdbshard.Shard, info tsdbshard.SealInfo, build bool) error {
 	if r.seal.known && (r.seal.built != nil || !build) {
 		return nil
 	}
 	_, bytes := shard.FileSize() // the canonical file is about as large, whoever builds it
-	if base := m.cfg.Client.Map().Set(set.Base); base != nil && base.Sealed != nil {
+	if base := s.client.Map().Set(set.Base); base != nil && base.Sealed != nil {
 		bytes += int64(base.Sealed.File.Bytes)
 	}
-	defer m.space.Claim(bytes)()
-	free, err := m.reserveSeal(ctx, set, shard)
+	defer s.space.Claim(bytes)()
+	free, err := s.reserveSeal(ctx, set, shard)
 	if err != nil {
 		return err
 	}
 	defer free()
-	src, release, err := m.sources(set, shard, info)
+	src, release, err := s.sources(set, shard, info)
 	if err != nil {
 		return err
 	}
@@ -135,8 +140,8 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	var checksum [32]byte
 	var built *wire.SealedFile
 	if build {
-		cfg := m.files.shardConfig(r)
-		cfg.Format = func() quorate.Format { return fileFormat(set, m.cfg.Client.Map().Format()) }
+		cfg := s.files.shardConfig(r)
+		cfg.Format = func() quorate.Format { return fileFormat(set, s.client.Map().Format()) }
 		cfg.NarrowHistograms = r.seal.narrow
 		built = new(wire.SealedFile)
 		*built, checksum, err = tsdbshard.Seal(ctx, src, cfg, info.Index)
@@ -149,23 +154,23 @@ func (m *Manager) examine(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 	if build {
 		r.noteContent(tsdbshard.SealedFileName(*built), content{file: *built, index: info.Index, checksum: checksum})
 		if src.Seal.Purge != nil && src.Base != nil {
-			m.metrics.purgeRead.Add(float64(src.Base.File().Bytes))
-			m.metrics.purgeWritten.Add(float64(built.Bytes))
+			s.metrics.purgeRead.Add(float64(src.Base.File().Bytes))
+			s.metrics.purgeWritten.Add(float64(built.Bytes))
 		}
 	}
-	m.table.mu.Lock()
+	s.table.mu.Lock()
 	r.seal.checksum, r.seal.known, r.seal.built = checksum, true, built
-	m.table.mu.Unlock()
-	return m.cfg.moment(momentExamined)
+	s.table.mu.Unlock()
+	return s.moment(momentExamined)
 }
 
 // sources pins the samples that a seal covers: the replica's own and, for an overlay,
 // those of its base. The caller releases them.
-func (m *Manager) sources(set *metasvc.ReplicaSet, shard *tsdbshard.Shard, info tsdbshard.SealInfo) (tsdbshard.Sources, func(), error) {
+func (s *sealer) sources(set *metasvc.ReplicaSet, shard *tsdbshard.Shard, info tsdbshard.SealInfo) (tsdbshard.Sources, func(), error) {
 	src := tsdbshard.Sources{Seal: info.Seal}
 	unpin := func() {}
 	if set.Base != 0 {
-		if src.Base, unpin = m.table.pinBase(set.Base); src.Base == nil {
+		if src.Base, unpin = s.table.pinBase(set.Base); src.Base == nil {
 			// The base and this set are opened in no particular order.
 			return src, nil, fmt.Errorf("base %v of set %v is not open here: %w", set.Base, set.ID, errNotYet)
 		}

@@ -75,7 +75,7 @@ func (m *Manager) recordSubstitute(ctx context.Context, set *metasvc.ReplicaSet,
 	if err != nil {
 		return err
 	}
-	if !m.mayReplaceFiles() || set.InArchive() || !logged && m.cfg.Now().Sub(r.missed.since) < recordAfter {
+	if !mayReplaceFiles(m.cfg.Client.Map()) || set.InArchive() || !logged && m.cfg.Now().Sub(r.missed.since) < recordAfter {
 		return errUnrecorded
 	}
 	// The logs are given up for this file, and it may have waited for days.
@@ -100,8 +100,8 @@ type missedFile struct {
 	since time.Time
 }
 
-func (m *Manager) mayReplaceFiles() bool {
-	return m.cfg.Client.Map().Format() >= clusterstate.TypeReplaceFile.Since()
+func mayReplaceFiles(current *metasvc.Map) bool {
+	return current.Format() >= clusterstate.TypeReplaceFile.Since()
 }
 
 // giveUpSubstitute sets a damaged substitute aside, if the replica has a log from which it can build

@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/tsdbshard"
-	"github.com/quorate/quorate/tsdbshard/block"
 )
 
 // The points between the steps of a swap.
@@ -67,7 +64,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // prepare returns the recorded file or a substitute, once it is here and verified. The error wraps
 // errNoFile if the replica cannot produce either from what is open here.
 func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (none wire.SealedFile, _ error) {
-	differs := m.differs(set, r)
+	differs := m.sealer.differs(set, r)
 	err := m.files.verify(ctx, set, r)
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged):
@@ -96,101 +93,10 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		}
 		return none, errNotYet // the shard may not have its own seal again yet
 	}
-	if err := m.rebuild(ctx, set, r, r.shard); err != nil {
+	if err := m.sealer.rebuild(ctx, set, r, r.shard); err != nil {
 		return none, err
 	}
 	return *r.seal.built, nil
-}
-
-// ownChecksum returns the checksum of the replica's own samples at the seal.
-func ownChecksum(set *metasvc.ReplicaSet, r *replica) (checksum [32]byte, known bool) {
-	if report := reportOf(set, r.id); !r.seal.known && report != nil {
-		return report.Checksum, true
-	}
-	return r.seal.checksum, r.seal.known
-}
-
-// differs reports whether the replica's own samples are known to differ from those that
-// its set was sealed with. It counts each such replica once.
-func (m *Manager) differs(set *metasvc.ReplicaSet, r *replica) bool {
-	own, known := ownChecksum(set, r)
-	if !known || own == set.Sealed.Checksum {
-		return false
-	}
-	m.table.mu.Lock()
-	counted := r.differs
-	r.differs = true
-	m.table.mu.Unlock()
-	if counted {
-		return true
-	}
-	m.metrics.differing.Inc()
-	m.logger.Error("replica differs from what its set was sealed as", "set", r.set, "replica", r.id,
-		"own", fmt.Sprintf("%x", own[:8]), "sealed", fmt.Sprintf("%x", set.Sealed.Checksum[:8]))
-	return true
-}
-
-// rebuild builds the canonical file from the replica's own samples. After it, r.seal.built is the
-// recorded file or a substitute.
-func (m *Manager) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *replica, shard *tsdbshard.Shard) error {
-	info, sealed := shard.Sealed()
-	if !sealed || info.Index != set.Sealed.Index {
-		return fmt.Errorf("set %v: %w, and this replica's log does not end with the seal at entry %d", r.set, errNoFile, set.Sealed.Index)
-	}
-	if err := m.checkSpace(set, r); err != nil {
-		return err
-	}
-	build := func(narrow bool) error {
-		m.table.mu.Lock()
-		r.seal.built, r.seal.narrow = nil, narrow // whatever was built is not here any more
-		m.table.mu.Unlock()
-		return m.examine(ctx, set, r, shard, info, true)
-	}
-	err := build(false)
-	substitute := err == nil && r.seal.checksum == set.Sealed.Checksum && r.seal.built.Hash != set.Sealed.File.Hash
-	if substitute && set.FileFormat() == block.PackedHistogramsFormat && !m.mayReplaceFiles() {
-		// The substitute cannot be recorded, and one of the format's first writers may have built the file.
-		if err = os.Remove(filepath.Join(setDir(m.cfg.DataDir, r.set, r.id), tsdbshard.SealedFileName(*r.seal.built))); err == nil {
-			err = build(true)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("build the canonical file of set %v again: %w", r.set, err)
-	}
-	if r.seal.checksum != set.Sealed.Checksum {
-		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
-	}
-	m.logger.Warn("canonical file was built again", "set", r.set, "replica", r.id, "same_bytes", *r.seal.built == set.Sealed.File)
-	return nil
-}
-
-// rebuildFromLog is rebuild for a replica that is not open.
-func (m *Manager) rebuildFromLog(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (err error) {
-	if m.differs(set, r) {
-		return fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
-	}
-	if err := m.checkSpace(set, r); err != nil { // spares the replay
-		return err
-	}
-	shard, err := m.replayToSeal(ctx, set, r)
-	if err != nil {
-		return fmt.Errorf("replay the log of set %v: %w", r.set, err)
-	}
-	defer func() { err = errors.Join(err, shard.Close()) }()
-	return m.rebuild(ctx, set, r, shard)
-}
-
-// checkSpace returns an error that wraps errNoFile if a sealed set's file does not fit on the disk.
-// Only the replicas that have reported the seal may use up the reserve for it: they are the majority
-// that must keep the set readable.
-func (m *Manager) checkSpace(set *metasvc.ReplicaSet, r *replica) error {
-	if reportOf(set, r.id) != nil {
-		return nil
-	}
-	if err := m.space.Admits(int64(set.Sealed.File.Bytes)); err != nil {
-		return fmt.Errorf("set %v: %w: %w", set.ID, errNoFile, err)
-	}
-	return nil
 }
 
 // openSealed opens a sealed replica after a restart, or when its file has arrived. It
@@ -277,14 +183,14 @@ func (m *Manager) serveFile(set *metasvc.ReplicaSet, r *replica, file wire.Seale
 // obtain gets a file for a replica that is not open. It prefers another node, which is a separate
 // task. Otherwise, it builds the file from the replica's own log, and serves it.
 func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
-	m.differs(set, r) // counts, however it is mended
+	m.sealer.differs(set, r) // counts, however it is mended
 	switch {
 	case m.downloader.wantsFetch(set, r):
 		return errNotYet
 	case !logged:
 		return fmt.Errorf("set %v: %w, and its log is gone", r.set, errNoFile)
 	}
-	if err := m.rebuildFromLog(ctx, set, r); err != nil {
+	if err := m.sealer.rebuildFromLog(ctx, set, r); err != nil {
 		return err
 	}
 	return m.serveFile(set, r, *r.seal.built, true)

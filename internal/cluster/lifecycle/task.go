@@ -3,6 +3,8 @@ package lifecycle
 import (
 	"cmp"
 	"context"
+	"errors"
+	"time"
 
 	"github.com/quorate/quorate/metasvc"
 )
@@ -60,7 +62,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workOpenGivenUp:
 		t.run, t.lane = m.openGivenUp, m.openers
 	case workSeal:
-		t.run, t.lane = m.seal, m.workers
+		t.run, t.lane = m.sealUnlessStarting, m.workers
 	case workSwap:
 		t.run, t.lane = m.swap, m.workers
 	case workClear:
@@ -146,4 +148,25 @@ func (t *task) harmless() bool {
 	default:
 		return false
 	}
+}
+
+// sealUnlessStarting lets a seal wait until the node has started.
+func (m *Manager) sealUnlessStarting(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if m.isStarting() {
+		return errNotYet
+	}
+	return m.sealer.seal(ctx, set, r)
+}
+
+// longestStart is for how long after a start seals may wait for the current bucket.
+const longestStart = 30 * time.Second
+
+// isStarting reports whether the open buckets are still being loaded after a start. A seal would take
+// half of the cores from that, because no writes arrive yet that it could yield to.
+func (m *Manager) isStarting() bool {
+	if time.Since(m.started) > longestStart {
+		return false
+	}
+	err := m.Ready(m.cfg.Now().UnixMilli())
+	return errors.Is(err, errNotOpen) || errors.Is(err, errReplaying)
 }
