@@ -13,31 +13,31 @@ import (
 
 // entryFor returns the directory for the files that a replica gives up. That is a new entry of
 // the trash, unless they may have samples that no other replica has (PROTOCOL 37).
-func (m *Manager) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (string, error) {
-	if err := m.markIfOutvoted(r); err != nil { // it may not be quarantined yet
+func (rm *remover) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (string, error) {
+	if err := rm.markIfOutvoted(r); err != nil { // it may not be quarantined yet
 		return "", err
 	}
-	unique, err := m.mayBeUnique(ctx, set, r)
+	unique, err := rm.mayBeUnique(ctx, set, r)
 	if err != nil {
 		return "", err
 	}
 	if !unique {
-		return m.trash.NewEntry(r.set, r.id)
+		return rm.trash.NewEntry(r.set, r.id)
 	}
-	entry := keptDir(m.cfg.DataDir, r.set, r.id)
-	m.logger.Warn("the files of a replica are kept for salvage, since no other may have their samples", "set", r.set, "replica", r.id, "dir", entry)
+	entry := keptDir(rm.dataDir, r.set, r.id)
+	rm.logger.Warn("the files of a replica are kept for salvage, since no other may have their samples", "set", r.set, "replica", r.id, "dir", entry)
 	return entry, durable.MkdirAll(entry)
 }
 
 // markIfOutvoted records beside a replica's blocks that it differs from a majority.
-func (m *Manager) markIfOutvoted(r *replica) error {
-	m.table.mu.Lock()
+func (rm *remover) markIfOutvoted(r *replica) error {
+	rm.table.mu.Lock()
 	outvoted := r.damage.outvoted()
-	m.table.mu.Unlock()
+	rm.table.mu.Unlock()
 	if !outvoted {
 		return nil
 	}
-	dir := setDir(m.cfg.DataDir, r.set, r.id)
+	dir := setDir(rm.dataDir, r.set, r.id)
 	if err := durable.MkdirAll(dir); err != nil {
 		return err
 	}
@@ -45,23 +45,23 @@ func (m *Manager) markIfOutvoted(r *replica) error {
 }
 
 // mayBeUnique reports whether a replica has samples, and a history that its set may not share.
-func (m *Manager) mayBeUnique(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (bool, error) {
+func (rm *remover) mayBeUnique(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (bool, error) {
 	// After a crash during the move, the rest must follow.
-	if chosen, err := exists(keptDir(m.cfg.DataDir, r.set, r.id)); chosen || err != nil {
+	if chosen, err := exists(keptDir(rm.dataDir, r.set, r.id)); chosen || err != nil {
 		return chosen, err
 	}
-	apart, err := m.cfg.Host.Diverged(r.set, r.id)
+	apart, err := rm.host.Diverged(r.set, r.id)
 	if err != nil {
 		return false, err
 	}
-	files := salvage.At(m.cfg.DataDir, r.set, r.id)
+	files := salvage.At(rm.dataDir, r.set, r.id)
 	if set.Sealed != nil {
 		// Older disks may have sealed the set. No log is left with which this one could be compared.
-		doubted, err := m.cfg.Host.Doubted(r.set, r.id)
+		doubted, err := rm.host.Doubted(r.set, r.id)
 		if err != nil {
 			return false, err
 		}
-		otherwise, err := m.wasSealedOtherwise(ctx, set, r, files)
+		otherwise, err := rm.wasSealedOtherwise(ctx, set, r, files)
 		if err != nil {
 			return false, err
 		}
@@ -73,12 +73,12 @@ func (m *Manager) mayBeUnique(ctx context.Context, set *metasvc.ReplicaSet, r *r
 
 // wasSealedOtherwise reports whether a replica has given up its log for a file that is neither the
 // recorded one nor a substitute.
-func (m *Manager) wasSealedOtherwise(ctx context.Context, set *metasvc.ReplicaSet, r *replica, files salvage.Replica) (bool, error) {
+func (rm *remover) wasSealedOtherwise(ctx context.Context, set *metasvc.ReplicaSet, r *replica, files salvage.Replica) (bool, error) {
 	equal := []string{tsdbshard.SealedFileName(set.Sealed.File)}
 	if !files.WasSealedOtherwise(equal...) {
 		return false, nil
 	}
-	if _, err := m.files.substitutes(ctx, set, r); err != nil {
+	if _, err := rm.files.substitutes(ctx, set, r); err != nil {
 		return false, err
 	}
 	for name, c := range r.contents { // this also has those that were set aside since
@@ -90,12 +90,12 @@ func (m *Manager) wasSealedOtherwise(ctx context.Context, set *metasvc.ReplicaSe
 }
 
 // moveBesideFile moves everything but the canonical file from a sealed replica's directory to an entry.
-func (m *Manager) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry string) error {
-	names, err := m.files.besideFile(set, r)
+func (rm *remover) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry string) error {
+	names, err := rm.files.besideFile(set, r)
 	if err != nil {
 		return err
 	}
-	dir, aside := setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir)
+	dir, aside := setDir(rm.dataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir)
 	if err := durable.MkdirAll(aside); err != nil {
 		return err
 	}
@@ -109,18 +109,18 @@ func (m *Manager) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry stri
 
 // moveBlocks moves a replica's directory of blocks to an entry. If the entry has kept its blocks
 // at the seal already, the canonical file goes to the trash.
-func (m *Manager) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string) error {
+func (rm *remover) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string) error {
 	taken, err := exists(filepath.Join(entry, trash.BlocksDir))
 	if err != nil {
 		return err
 	}
 	if taken {
-		if err := m.moveBesideFile(set, r, entry); err != nil {
+		if err := rm.moveBesideFile(set, r, entry); err != nil {
 			return err
 		}
-		if entry, err = m.trash.NewEntry(r.set, r.id); err != nil {
+		if entry, err = rm.trash.NewEntry(r.set, r.id); err != nil {
 			return err
 		}
 	}
-	return durable.Rename(setDir(m.cfg.DataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir))
+	return durable.Rename(setDir(rm.dataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir))
 }

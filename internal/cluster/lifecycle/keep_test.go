@@ -123,7 +123,7 @@ func TestProtocol37AReplicaThatCouldNotCompareItsLogBeforeTheSealIsKeptAlsoAfter
 		r.manager.table.mu.Lock()
 		sealed := r.manager.table.replicas[set.ID]
 		r.manager.table.mu.Unlock()
-		require.NoError(t, r.manager.discard(t.Context(), r.client.Map().Set(set.ID), sealed, "test"))
+		require.NoError(t, r.manager.remover.discard(t.Context(), r.client.Map().Set(set.ID), sealed, "test"))
 		require.Empty(t, r.files(t, SetsDir))
 		require.Equal(t, 1, salvaged(t, kept))
 	})

@@ -15,27 +15,27 @@ const (
 
 // leave moves the files of a removed replica to the trash, also those of a quarantined
 // one unless they are kept for salvage, and reports it (PROTOCOL 16, 37).
-func (m *Manager) leave(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if !m.table.takesPlace(r) {
-		m.cfg.Replicas.Remove(r.set)
+func (rm *remover) leave(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if !rm.table.takesPlace(r) {
+		rm.registry.Remove(r.set)
 	}
-	if err := m.table.stop(r); err != nil {
-		m.logger.Warn("closing a removed replica failed", "set", r.set, "err", err)
+	if err := rm.table.stop(r); err != nil {
+		rm.logger.Warn("closing a removed replica failed", "set", r.set, "err", err)
 	}
-	if err := m.cfg.moment(momentLeftHidden); err != nil {
+	if err := rm.moment(momentLeftHidden); err != nil {
 		return err
 	}
-	if err := m.discard(ctx, set, r, "removed from its set"); err != nil {
+	if err := rm.discard(ctx, set, r, "removed from its set"); err != nil {
 		return fmt.Errorf("remove replica %v of set %v: %w", r.id, r.set, err)
 	}
-	if err := m.cfg.moment(momentLeftMoved); err != nil {
+	if err := rm.moment(momentLeftMoved); err != nil {
 		return err
 	}
-	if err := m.cfg.Client.ReportLeft(ctx, r.set, r.id); err != nil {
+	if err := rm.client.ReportLeft(ctx, r.set, r.id); err != nil {
 		return fmt.Errorf("report that replica %v has left set %v: %w", r.id, r.set, err)
 	}
-	m.table.mu.Lock()
-	delete(m.table.leaving, r.id)
-	m.table.mu.Unlock()
+	rm.table.mu.Lock()
+	delete(rm.table.leaving, r.id)
+	rm.table.mu.Unlock()
 	return nil
 }

@@ -307,6 +307,24 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 	return nextWork(set, &s)
 }
 
+// neededLocked reports whether a set that is to be dropped is still needed as a base.
+// It is needed if a set over it is not open here on its recorded file, which has the base's
+// samples too. awaited means that such a set has failed to get its file, or runs on its
+// log. A set that is only not open yet, for example during a start, usually finds its
+// file, and the base may be in the trash by then.
+func (m *Manager) neededLocked(current *metasvc.Map, base *metasvc.ReplicaSet) (needed, awaited bool) {
+	for set := range current.SetsOn(m.cfg.Node) {
+		if set.Base != base.ID || set.State == metasvc.ReplicaSetDropping {
+			continue
+		}
+		if r := m.table.replicas[set.ID]; r == nil || r.sealed == nil || r.servesSubstituteLocked(set) {
+			needed = true
+			awaited = awaited || r != nil && (r.group != nil || !r.retry.again.IsZero())
+		}
+	}
+	return needed, awaited
+}
+
 // do runs a task and records its result.
 func (m *Manager) do(ctx context.Context, t task) {
 	err := t.run(ctx, t.set, t.r)

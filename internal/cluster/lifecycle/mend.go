@@ -43,7 +43,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	known, leftover := r.damage.err, r.leftover
 	m.table.mu.Unlock()
 	if leftover { // its own blocks are still here, and the verdict about them is about to be forgotten
-		if err := m.markIfOutvoted(r); err != nil {
+		if err := m.remover.markIfOutvoted(r); err != nil {
 			return err
 		}
 	}
@@ -145,5 +145,5 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 	if err := group.Close(); err != nil {
 		m.logger.Warn("closing a damaged replica failed", "set", r.set, "err", err)
 	}
-	return errors.Join(m.markIfOutvoted(r), m.cfg.Host.Quarantine(r.set, r.id, damage))
+	return errors.Join(m.remover.markIfOutvoted(r), m.cfg.Host.Quarantine(r.set, r.id, damage))
 }

@@ -9,6 +9,7 @@ type executors struct {
 	files      *replicaFiles
 	downloader *downloader
 	sealer     *sealer
+	remover    *remover
 }
 
 // buildParts builds the executors, and the background jobs that use them.
@@ -29,6 +30,11 @@ func (m *Manager) buildParts() {
 		dataDir: cfg.DataDir, sealBytes: cfg.SealBytes, sealMemory: semaphore.NewWeighted(cfg.SealBytes), client: cfg.Client,
 		host: cfg.Host, space: m.space,
 		table: m.table, files: m.files,
+		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
+	}
+	m.remover = &remover{
+		dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, trash: m.trash, table: m.table, registry: m.registry,
+		files:  m.files,
 		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 }

@@ -113,7 +113,7 @@ func (m *Manager) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err != nil {
 		return err
 	}
-	if err := m.moveBlocks(set, r, entry); err != nil {
+	if err := m.remover.moveBlocks(set, r, entry); err != nil {
 		return err
 	}
 	m.logger.Info("set is cold and read from the archive", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "trash", entry)

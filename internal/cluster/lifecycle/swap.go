@@ -58,7 +58,7 @@ func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 	if err := m.cfg.moment(momentStopped); err != nil || file != set.Sealed.File {
 		return err // beside a substitute, the log stays; see unify
 	}
-	return m.clear(ctx, set, r)
+	return m.remover.clear(ctx, set, r)
 }
 
 // prepare returns the recorded file or a substitute, once it is here and verified. The error wraps
@@ -194,38 +194,6 @@ func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 		return err
 	}
 	return m.serveFile(set, r, *r.seal.built, true)
-}
-
-// clear moves a sealed replica's earlier files to the trash: first its log, which never
-// runs again (PROTOCOL 3), then its own blocks. The order matters if the node crashes
-// in between. A log without blocks looks like a replica that a restart could open, but
-// cannot. Blocks without a log do no harm.
-func (m *Manager) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	entry, err := m.entryFor(ctx, set, r)
-	if err != nil {
-		return err
-	}
-	if err := m.cfg.Host.Remove(r.set, r.id, entry); err != nil {
-		return err
-	}
-	if err := m.cfg.moment(momentLogGone); err != nil {
-		return err
-	}
-	if err := m.moveBesideFile(set, r, entry); err != nil {
-		return err
-	}
-	if own, known := ownChecksum(set, r); known && own == set.Sealed.Checksum {
-		if err := m.trash.MarkReplaced(entry); err != nil {
-			return err
-		}
-	}
-	m.table.mu.Lock()
-	r.leftover = false
-	m.table.mu.Unlock()
-	m.metrics.swapped.Inc()
-	m.logger.Info("set is sealed and served from its file", "set", r.set, "replica", r.id, "range", set.Bounds.Range,
-		"series", set.Sealed.File.Series, "samples", set.Sealed.File.Samples, "bytes", set.Sealed.File.Bytes, "trash", entry)
-	return m.cfg.moment(momentCleared)
 }
 
 // switchFile lets a sealed replica serve a file that it has fetched, and closes the previous one.

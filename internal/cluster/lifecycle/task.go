@@ -66,7 +66,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workSwap:
 		t.run, t.lane = m.swap, m.workers
 	case workClear:
-		t.run, t.lane = m.clear, m.openers
+		t.run, t.lane = m.remover.clear, m.openers
 	case workOpenSealed:
 		t.run, t.lane = m.openSealed, m.openers
 	case workRebuild: // the same, but it may have to build the file
@@ -74,7 +74,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workUnify:
 		t.run, t.lane = m.unify, m.fetchers
 	case workDrop:
-		t.run, t.lane = m.drop, m.openers
+		t.run, t.lane = m.remover.drop, m.openers
 	case workJoin:
 		t.run, t.lane = m.join, m.fetchers
 	case workFetch:
@@ -84,7 +84,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workJoinCold:
 		t.run, t.lane = m.joinCold, m.fetchers
 	case workLeave:
-		t.run, t.lane = m.leave, m.openers
+		t.run, t.lane = m.remover.leave, m.openers
 	case workMembers:
 		t.run, t.lane = m.changeMembers, m.openers
 	case workBounds:
