@@ -79,15 +79,6 @@ func (m *Manager) plantSeed(ctx context.Context, r *replica, s offer) error {
 	return m.cfg.moment(momentJoined)
 }
 
-// reportJoined reports to the map that a new replica of a sealed set has the file. That
-// makes it a member.
-func (m *Manager) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *replica) error {
-	if err := m.cfg.Client.ReportJoined(ctx, r.set, r.id); err != nil {
-		return fmt.Errorf("report that replica %v has joined set %v: %w", r.id, r.set, err)
-	}
-	return nil
-}
-
 // FetchManifest fetches the files of a manifest that node from is about to install
 // here, so that the installation itself is quick. It is used as
 // raftset.HostConfig.Fetch.

@@ -7,8 +7,10 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
@@ -73,7 +75,7 @@ func (m *Manager) mend(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 			return err
 		}
 	}
-	if rebuilds, err := m.giveUpSubstitute(set, r, found); rebuilds || err != nil {
+	if rebuilds, err := m.switcher.giveUpSubstitute(set, r, found); rebuilds || err != nil {
 		return err
 	}
 	if !m.downloader.hasSources(set) {
@@ -97,7 +99,7 @@ func (m *Manager) replaceFile(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	damaged := r.sealed.File()
 	file, err := m.downloader.fetchEqual(ctx, set, r)
 	if err == nil {
-		err = m.switchFile(set, r, file)
+		err = m.switcher.switchFile(set, r, file)
 	}
 	if err != nil {
 		// What is whole of the damaged file may be all that queries can reach.
@@ -146,4 +148,44 @@ func (m *Manager) quarantine(ctx context.Context, r *replica, damage error) erro
 		m.logger.Warn("closing a damaged replica failed", "set", r.set, "err", err)
 	}
 	return errors.Join(m.remover.markIfOutvoted(r), m.cfg.Host.Quarantine(r.set, r.id, damage))
+}
+
+// restoreOpen is restoreBlocks for a replica that runs. It closes the replica if it has mended it,
+// because the shard still has the damaged files open.
+func (m *Manager) restoreOpen(ctx context.Context, r *replica, damage error) (mended bool, err error) {
+	if mended, err = m.downloader.restoreBlocks(ctx, r, r.shard.Files()); isLost(err) {
+		return false, nil
+	} else if !mended {
+		return false, err
+	}
+	group := r.group
+	m.registry.markBroken(r, damage, false)
+	err = group.Close()
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	r.damage.repaired()
+	return true, err
+}
+
+// mendRemote examines a sealed replica that has read damage from the archive.
+func (m *Manager) mendRemote(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	err := m.cfg.Archive.Check(ctx, r.set, tsdbshard.SealedFileInfo(set.Sealed.File))
+	if err != nil && !archive.IsLost(err) {
+		return errors.Join(errAway, err)
+	}
+	m.table.mu.Lock()
+	if err == nil {
+		r.damage = damage{}
+	} else {
+		r.damage.markOnlyCopy()
+		r.damage.markLost(m.cfg.Now())
+	}
+	m.table.mu.Unlock()
+	if err == nil {
+		return nil
+	}
+	// Another member may still have its copy.
+	m.logger.Error("the archive's file of a set is damaged or missing", "set", r.set, "err", err)
+	marker := m.cfg.Client.Map().Cluster.Archive.Marker
+	return m.cfg.Client.ChangeArchive(ctx, clusterstate.NoteFiles{Marker: marker, Change: clusterstate.FileMissing, Sets: []setID{r.set}})
 }

@@ -10,6 +10,7 @@ type executors struct {
 	downloader *downloader
 	sealer     *sealer
 	remover    *remover
+	switcher   *switcher
 }
 
 // buildParts builds the executors, and the background jobs that use them.
@@ -36,5 +37,11 @@ func (m *Manager) buildParts() {
 		dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, trash: m.trash, table: m.table, registry: m.registry,
 		files:  m.files,
 		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
+	}
+	m.switcher = &switcher{
+		node: cfg.Node, dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, space: m.space,
+		trash: m.trash,
+		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader, sealer: m.sealer, remover: m.remover,
+		now: cfg.Now, moment: cfg.moment, logger: m.logger,
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -136,4 +138,29 @@ func (m *Manager) rescue(ctx context.Context, set *metasvc.ReplicaSet, from meta
 func beginAfter(start *raftset.Refounding, index, term uint64) {
 	start.Index = max(start.Index, (index>>refoundIndexShift+1)<<refoundIndexShift)
 	start.Term = max(start.Term, (term>>refoundTermShift+1)<<refoundTermShift)
+}
+
+// resume gives a refounded set its tail in a point. The tail's blocks stay in the archive.
+func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *raftset.Refounding) (err error) {
+	if m.cfg.Archive == nil {
+		return errors.New("this node has no archive")
+	}
+	began := time.Now()
+	folder, tail, err := m.cfg.Archive.Tail(ctx, set.Point, set.ID)
+	if err != nil {
+		return err
+	}
+	rescue, err := tsdbshard.ResumeRescue(ctx, m.files.shardConfig(newReplica(set.ID, set.Founder)), tail.Manifest, tail.Index)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rescue.Close()) }()
+	if err := folder.Replay(ctx, tail, func(e quorate.LogEntry) error { return rescue.Apply(e, false) }, nil); err != nil { //nolint:contextcheck // Apply takes no context
+		return err
+	}
+	beginAfter(start, tail.Through, tail.Last.Term)
+	if start.Payload, err = rescue.Finish(ctx, set.Bounds, start.Index); err == nil {
+		m.logger.Info("tail of a set read from the archive", "set", set.ID, "point", set.Point, "pieces", len(tail.Pieces), "took", time.Since(began))
+	}
+	return err
 }

@@ -34,64 +34,64 @@ var errUnrecorded = errors.New("the recorded file cannot be had or replaced yet"
 
 // unify ends the use of a substitute. The replica takes the recorded file if a source has it. Otherwise
 // the metadata record the substitute, and the other members take that. Only then is anything cleared.
-func (m *Manager) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (s *switcher) unify(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	own, equal, err := r.sealed.File(), false, error(nil)
 	if !r.remote {
 		// The file may have been opened by an earlier record, of another history.
-		_, equal, err = m.files.hasSealedSamples(ctx, set, r, tsdbshard.SealedFileName(own))
+		_, equal, err = s.files.hasSealedSamples(ctx, set, r, tsdbshard.SealedFileName(own))
 	}
 	if err != nil {
 		return err
 	}
 	if !equal {
-		return m.closeFile(r, fmt.Errorf("set %v: %w", r.set, errNoFile))
+		return s.closeFile(r, fmt.Errorf("set %v: %w", r.set, errNoFile))
 	}
-	m.table.mu.Lock()
+	s.table.mu.Lock()
 	r.leftover = true // the substitute, or the part of a fetch
-	m.table.mu.Unlock()
-	if err = m.files.verify(ctx, set, r); err != nil {
-		err = m.downloader.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), m.downloader.sourcesOf(set))
+	s.table.mu.Unlock()
+	if err = s.files.verify(ctx, set, r); err != nil {
+		err = s.downloader.ensureFile(ctx, r, tsdbshard.SealedFileInfo(set.Sealed.File), s.downloader.sourcesOf(set))
 	}
 	switch {
 	case err == nil:
-		if err := m.switchFile(set, r, set.Sealed.File); err != nil {
+		if err := s.switchFile(set, r, set.Sealed.File); err != nil {
 			return err
 		}
-		return m.cfg.moment(momentSubstituted)
+		return s.moment(momentSubstituted)
 	case isDisk(err) || ctx.Err() != nil:
 		return err
 	}
-	return m.recordSubstitute(ctx, set, r, own)
+	return s.recordSubstitute(ctx, set, r, own)
 }
 
 // recordSubstitute proposes a replica's substitute as the file of its set, if it is time for that.
-func (m *Manager) recordSubstitute(ctx context.Context, set *metasvc.ReplicaSet, r *replica, own wire.SealedFile) error {
+func (s *switcher) recordSubstitute(ctx context.Context, set *metasvc.ReplicaSet, r *replica, own wire.SealedFile) error {
 	if r.missed.hash != set.Sealed.File.Hash {
-		r.missed = missedFile{hash: set.Sealed.File.Hash, since: m.cfg.Now()}
-		m.logger.Warn("no source has the recorded file of a set; a file with the same samples is served",
+		r.missed = missedFile{hash: set.Sealed.File.Hash, since: s.now()}
+		s.logger.Warn("no source has the recorded file of a set; a file with the same samples is served",
 			"set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(own))
 	}
-	logged, err := m.cfg.Host.Exists(r.set, r.id)
+	logged, err := s.host.Exists(r.set, r.id)
 	if err != nil {
 		return err
 	}
-	if !mayReplaceFiles(m.cfg.Client.Map()) || set.InArchive() || !logged && m.cfg.Now().Sub(r.missed.since) < recordAfter {
+	if !mayReplaceFiles(s.client.Map()) || set.InArchive() || !logged && s.now().Sub(r.missed.since) < recordAfter {
 		return errUnrecorded
 	}
 	// The logs are given up for this file, and it may have waited for days.
-	if err := tsdbshard.VerifySealed(ctx, m.files.shardConfig(r), own); err != nil {
+	if err := tsdbshard.VerifySealed(ctx, s.files.shardConfig(r), own); err != nil {
 		if errors.Is(err, tsdbshard.ErrDamaged) {
-			m.files.noteDamage(r, err)
+			s.files.noteDamage(r, err)
 		}
 		return err
 	}
 	replace := clusterstate.ReplaceFile{Set: r.set, Replica: r.id, Before: set.Sealed.File.Hash, Checksum: set.Sealed.Checksum, File: own}
-	if err := m.cfg.Client.ReplaceFile(ctx, replace); err != nil {
+	if err := s.client.ReplaceFile(ctx, replace); err != nil {
 		return errors.Join(errUnrecorded, err) // usually another member was faster
 	}
 	r.missed = missedFile{}
-	m.logger.Warn("a file with the same samples is recorded for a set", "set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(own))
-	return m.cfg.moment(momentRecorded)
+	s.logger.Warn("a file with the same samples is recorded for a set", "set", r.set, "replica", r.id, "file", tsdbshard.SealedFileName(own))
+	return s.moment(momentRecorded)
 }
 
 // missedFile is a recorded file that no source has given since some time.
@@ -106,23 +106,23 @@ func mayReplaceFiles(current *metasvc.Map) bool {
 
 // giveUpSubstitute sets a damaged substitute aside, if the replica has a log from which it can build
 // another one. It reports whether it did.
-func (m *Manager) giveUpSubstitute(set *metasvc.ReplicaSet, r *replica, damage error) (bool, error) {
+func (s *switcher) giveUpSubstitute(set *metasvc.ReplicaSet, r *replica, damage error) (bool, error) {
 	if !r.servesSubstituteLocked(set) { // the running task may read that without the lock
 		return false, nil
 	}
-	if logged, err := m.cfg.Host.Exists(r.set, r.id); !logged || err != nil {
+	if logged, err := s.host.Exists(r.set, r.id); !logged || err != nil {
 		return false, err
 	}
 	name := tsdbshard.SealedFileName(r.sealed.File())
-	return true, errors.Join(m.closeFile(r, damage), m.downloader.setAside(r, name, damage))
+	return true, errors.Join(s.closeFile(r, damage), s.downloader.setAside(r, name, damage))
 }
 
 // closeFile stops serving a sealed replica's file, for a reason. The next task looks for a file anew.
-func (m *Manager) closeFile(r *replica, reason error) error {
+func (s *switcher) closeFile(r *replica, reason error) error {
 	sealed := r.sealed
-	m.registry.markBroken(r, reason, false)
-	m.table.mu.Lock()
+	s.registry.markBroken(r, reason, false)
+	s.table.mu.Lock()
 	r.damage.repaired()
-	m.table.mu.Unlock()
+	s.table.mu.Unlock()
 	return sealed.Close()
 }

@@ -6,9 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"time"
 
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
@@ -25,63 +31,85 @@ const (
 // gets it from no other node.
 var errNoFile = errors.New("the canonical file is not here")
 
+// switcher decides which file a sealed replica serves, and switches to it: from the log (swap.go), from
+// a substitute (substitute.go), and between the disk and the archive (remote.go).
+type switcher struct {
+	node       quorate.NodeID
+	dataDir    string
+	client     *metasvc.Client
+	host       *raftset.Host
+	archive    Archive // nil if there is none
+	space      *space.Meter
+	trash      *trash.Trash
+	table      *table
+	registry   *registry
+	files      *replicaFiles
+	downloader *downloader
+	sealer     *sealer
+	remover    *remover
+
+	now    func() time.Time
+	moment func(moment) error
+	logger *slog.Logger
+}
+
 // swap replaces log and blocks with the canonical file (PROTOCOL 14, (e)). It is for a
 // replica that still runs on its log although the map has the set as sealed.
-func (m *Manager) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	file, err := m.prepare(ctx, set, r)
+func (s *switcher) swap(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	file, err := s.prepare(ctx, set, r)
 	if err != nil {
 		if errors.Is(err, errNoFile) {
 			// Its own samples are not known to be the agreed ones. Serving none is better
 			// than serving those.
 			group := r.group
-			m.registry.markBroken(r, err, !m.downloader.hasSources(set))
+			s.registry.markBroken(r, err, !s.downloader.hasSources(set))
 			return errors.Join(err, group.Close())
 		}
 		return err
 	}
-	m.files.noteChecked(r)
-	if err := m.cfg.moment(momentVerified); err != nil {
+	s.files.noteChecked(r)
+	if err := s.moment(momentVerified); err != nil {
 		return err
 	}
-	sealed, err := m.files.openFile(set, r, file)
+	sealed, err := s.files.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
-	group := m.registry.serveSealed(r, sealed, true)
-	if err := m.cfg.moment(momentServed); err != nil {
+	group := s.registry.serveSealed(r, sealed, true)
+	if err := s.moment(momentServed); err != nil {
 		return errors.Join(err, group.Close())
 	}
 	// Queries with views of the shard can finish.
 	if err := group.Close(); err != nil {
-		m.logger.Warn("closing a sealed replica's log failed", "set", r.set, "err", err)
+		s.logger.Warn("closing a sealed replica's log failed", "set", r.set, "err", err)
 	}
-	if err := m.cfg.moment(momentStopped); err != nil || file != set.Sealed.File {
+	if err := s.moment(momentStopped); err != nil || file != set.Sealed.File {
 		return err // beside a substitute, the log stays; see unify
 	}
-	return m.remover.clear(ctx, set, r)
+	return s.remover.clear(ctx, set, r)
 }
 
 // prepare returns the recorded file or a substitute, once it is here and verified. The error wraps
 // errNoFile if the replica cannot produce either from what is open here.
-func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (none wire.SealedFile, _ error) {
-	differs := m.sealer.differs(set, r)
-	err := m.files.verify(ctx, set, r)
+func (s *switcher) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (none wire.SealedFile, _ error) {
+	differs := s.sealer.differs(set, r)
+	err := s.files.verify(ctx, set, r)
 	switch {
 	case errors.Is(err, tsdbshard.ErrDamaged):
-		if err := m.downloader.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
+		if err := s.downloader.setAside(r, tsdbshard.SealedFileName(set.Sealed.File), err); err != nil {
 			return none, err
 		}
 	case !errors.Is(err, fs.ErrNotExist):
 		return set.Sealed.File, err
 	}
-	switch equal, err := m.files.substitutes(ctx, set, r); {
+	switch equal, err := s.files.substitutes(ctx, set, r); {
 	case err != nil:
 		return none, err
 	case len(equal) > 0:
 		return equal[0], nil
 	case differs:
 		return none, fmt.Errorf("set %v: %w, and this replica's samples are not what was sealed", r.set, errNoFile)
-	case m.downloader.wantsFetch(set, r):
+	case s.downloader.wantsFetch(set, r):
 		return none, errNotYet
 	}
 	select {
@@ -93,7 +121,7 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 		}
 		return none, errNotYet // the shard may not have its own seal again yet
 	}
-	if err := m.sealer.rebuild(ctx, set, r, r.shard); err != nil {
+	if err := s.sealer.rebuild(ctx, set, r, r.shard); err != nil {
 		return none, err
 	}
 	return *r.seal.built, nil
@@ -101,114 +129,123 @@ func (m *Manager) prepare(ctx context.Context, set *metasvc.ReplicaSet, r *repli
 
 // openSealed opens a sealed replica after a restart, or when its file has arrived. It
 // also finds and completes an interrupted swap.
-func (m *Manager) openSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	err := m.openFromFile(ctx, set, r)
+func (s *switcher) openSealed(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	err := s.openFromFile(ctx, set, r)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, errNotYet) {
-		m.registry.markBroken(r, err, true)
+		s.registry.markBroken(r, err, true)
 	}
 	return err
 }
 
-func (m *Manager) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	logged, err := m.cfg.Host.Exists(r.set, r.id)
+func (s *switcher) openFromFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	logged, err := s.host.Exists(r.set, r.id)
 	if err != nil {
 		return err
 	}
-	there, err := exists(m.files.canonicalPath(set, r))
+	there, err := exists(s.files.canonicalPath(set, r))
 	if err != nil {
 		return err
 	}
 	if !there {
-		return m.openWithoutFile(ctx, set, r, logged)
+		return s.openWithoutFile(ctx, set, r, logged)
 	}
-	beside, err := m.files.besideFile(set, r)
+	beside, err := s.files.besideFile(set, r)
 	if err != nil {
 		return err
 	}
 	leftover := logged || len(beside) > 0
 	if leftover {
 		// The file will replace the log, so verify all of it first.
-		err = m.files.verify(ctx, set, r)
+		err = s.files.verify(ctx, set, r)
 	}
 	name := tsdbshard.SealedFileName(set.Sealed.File)
 	switch {
-	case errors.Is(err, tsdbshard.ErrDamaged) && (logged || m.downloader.hasSources(set)):
-		if err := m.downloader.setAside(r, name, err); err != nil {
+	case errors.Is(err, tsdbshard.ErrDamaged) && (logged || s.downloader.hasSources(set)):
+		if err := s.downloader.setAside(r, name, err); err != nil {
 			return err
 		}
-		return m.obtain(ctx, set, r, logged)
+		return s.obtain(ctx, set, r, logged)
 	case errors.Is(err, tsdbshard.ErrDamaged):
 		// There is no other copy, so serve what can be read, and touch nothing else.
-		m.files.noteDamage(r, err)
+		s.files.noteDamage(r, err)
 		leftover = false
 	case err != nil:
 		return err
 	}
-	err = m.serveFile(set, r, set.Sealed.File, leftover)
-	if errors.Is(err, tsdbshard.ErrDamaged) && m.downloader.hasSources(set) {
-		return cmp.Or(m.downloader.setAside(r, name, err), errNotYet) // from another node, next
+	err = s.serveFile(set, r, set.Sealed.File, leftover)
+	if errors.Is(err, tsdbshard.ErrDamaged) && s.downloader.hasSources(set) {
+		return cmp.Or(s.downloader.setAside(r, name, err), errNotYet) // from another node, next
 	}
 	return err
 }
 
 // openWithoutFile opens a sealed replica that does not have the recorded file.
-func (m *Manager) openWithoutFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
-	switch equal, err := m.files.substitutes(ctx, set, r); {
+func (s *switcher) openWithoutFile(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
+	switch equal, err := s.files.substitutes(ctx, set, r); {
 	case err != nil:
 		return err
 	case len(equal) > 0:
-		m.files.noteChecked(r)
-		return m.serveFile(set, r, equal[0], true)
-	case !logged && set.InArchive() && m.files.hasArchive(set.ID):
-		return m.openRemote(set, r)
+		s.files.noteChecked(r)
+		return s.serveFile(set, r, equal[0], true)
+	case !logged && set.InArchive() && s.files.hasArchive(set.ID):
+		return s.openRemote(set, r)
 	}
-	err := m.obtain(ctx, set, r, logged)
+	err := s.obtain(ctx, set, r, logged)
 	if errors.Is(err, errNoFile) && !logged {
-		return m.openDamaged(ctx, set, r, err)
+		return s.openDamaged(ctx, set, r, err)
 	}
 	return err
 }
 
 // serveFile serves a closed replica from a file. If leftover is true, its other files are cleared next.
-func (m *Manager) serveFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile, leftover bool) error {
-	sealed, err := m.files.openFile(set, r, file)
+func (s *switcher) serveFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile, leftover bool) error {
+	sealed, err := s.files.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
-	m.registry.serveSealed(r, sealed, leftover)
-	m.logger.Debug("sealed replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "samples", file.Samples)
+	s.registry.serveSealed(r, sealed, leftover)
+	s.logger.Debug("sealed replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "samples", file.Samples)
 	return nil
 }
 
 // obtain gets a file for a replica that is not open. It prefers another node, which is a separate
 // task. Otherwise, it builds the file from the replica's own log, and serves it.
-func (m *Manager) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
-	m.sealer.differs(set, r) // counts, however it is mended
+func (s *switcher) obtain(ctx context.Context, set *metasvc.ReplicaSet, r *replica, logged bool) error {
+	s.sealer.differs(set, r) // counts, however it is mended
 	switch {
-	case m.downloader.wantsFetch(set, r):
+	case s.downloader.wantsFetch(set, r):
 		return errNotYet
 	case !logged:
 		return fmt.Errorf("set %v: %w, and its log is gone", r.set, errNoFile)
 	}
-	if err := m.sealer.rebuildFromLog(ctx, set, r); err != nil {
+	if err := s.sealer.rebuildFromLog(ctx, set, r); err != nil {
 		return err
 	}
-	return m.serveFile(set, r, *r.seal.built, true)
+	return s.serveFile(set, r, *r.seal.built, true)
 }
 
 // switchFile lets a sealed replica serve a file that it has fetched, and closes the previous one.
-func (m *Manager) switchFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) error {
-	sealed, err := m.files.openFile(set, r, file)
+func (s *switcher) switchFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) error {
+	sealed, err := s.files.openFile(set, r, file)
 	if err != nil {
 		return err
 	}
 	previous := r.sealed
-	m.table.mu.Lock()
+	s.table.mu.Lock()
 	r.damage.repaired()
-	m.table.mu.Unlock()
-	m.registry.serveSealed(r, sealed, r.leftover)
+	s.table.mu.Unlock()
+	s.registry.serveSealed(r, sealed, r.leftover)
 	if err := previous.Close(); err != nil {
-		m.logger.Warn("closing a replaced file failed", "set", r.set, "err", err)
+		s.logger.Warn("closing a replaced file failed", "set", r.set, "err", err)
+	}
+	return nil
+}
+
+// reportJoined reports to the map that a new replica of a sealed set has the file. That
+// makes it a member.
+func (s *switcher) reportJoined(ctx context.Context, _ *metasvc.ReplicaSet, r *replica) error {
+	if err := s.client.ReportJoined(ctx, r.set, r.id); err != nil {
+		return fmt.Errorf("report that replica %v has joined set %v: %w", r.id, r.set, err)
 	}
 	return nil
 }

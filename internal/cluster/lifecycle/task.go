@@ -64,15 +64,15 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workSeal:
 		t.run, t.lane = m.sealUnlessStarting, m.workers
 	case workSwap:
-		t.run, t.lane = m.swap, m.workers
+		t.run, t.lane = m.switcher.swap, m.workers
 	case workClear:
 		t.run, t.lane = m.remover.clear, m.openers
 	case workOpenSealed:
-		t.run, t.lane = m.openSealed, m.openers
+		t.run, t.lane = m.switcher.openSealed, m.openers
 	case workRebuild: // the same, but it may have to build the file
-		t.run, t.lane = m.openSealed, m.workers
+		t.run, t.lane = m.switcher.openSealed, m.workers
 	case workUnify:
-		t.run, t.lane = m.unify, m.fetchers
+		t.run, t.lane = m.switcher.unify, m.fetchers
 	case workDrop:
 		t.run, t.lane = m.remover.drop, m.openers
 	case workJoin:
@@ -80,9 +80,9 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workFetch:
 		t.run, t.lane = m.downloader.fetchSealed, m.fetchers
 	case workJoined:
-		t.run, t.lane = m.reportJoined, m.openers
+		t.run, t.lane = m.switcher.reportJoined, m.openers
 	case workJoinCold:
-		t.run, t.lane = m.joinCold, m.fetchers
+		t.run, t.lane = m.switcher.joinCold, m.fetchers
 	case workLeave:
 		t.run, t.lane = m.remover.leave, m.openers
 	case workMembers:
@@ -100,9 +100,9 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workRefound:
 		t.run, t.lane = m.refound, m.workers
 	case workCool:
-		t.run, t.lane = m.cool, m.fetchers
+		t.run, t.lane = m.switcher.cool, m.fetchers
 	case workWarm:
-		t.run, t.lane = m.warm, m.fetchers
+		t.run, t.lane = m.switcher.warm, m.fetchers
 	case workDownload:
 		t.run, t.lane = m.downloader.downloadBlocks, m.fetchers
 	}
