@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"context"
 	"time"
 
 	"github.com/quorate/quorate/metasvc"
@@ -43,16 +42,4 @@ func givenUpWork(set *metasvc.ReplicaSet, s *replicaState) work {
 		return workNone
 	}
 	return workOpenGivenUp
-}
-
-// openGivenUp opens a replica if it has a log. Without one, it has never voted.
-func (m *Manager) openGivenUp(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	there, err := m.cfg.Host.Exists(r.set, r.id)
-	if err != nil {
-		return err
-	}
-	if !there {
-		return errNotYet
-	}
-	return m.open(ctx, set, r)
 }

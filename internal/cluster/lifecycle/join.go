@@ -28,36 +28,36 @@ func joins(set *metasvc.ReplicaSet, r *replica) bool {
 // the files of a member, and opens the replica. From then on, the leader sends it the
 // log and makes it a member. After a crash at any point, the replica opens only when
 // all files in its manifest are here.
-func (m *Manager) join(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	there, err := m.cfg.Host.Exists(r.set, r.id)
+func (op *opener) join(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	there, err := op.host.Exists(r.set, r.id)
 	if err != nil {
 		return err
 	}
 	if !there {
-		if err := m.confirmNew(ctx, r, func(set *metasvc.ReplicaSet) bool { return joins(set, r) }); err != nil {
+		if err := op.confirmNew(ctx, r, func(set *metasvc.ReplicaSet) bool { return joins(set, r) }); err != nil {
 			return err
 		}
-		if err := m.plant(ctx, set, r); err != nil {
-			m.table.noteUnplanted(r, err)
+		if err := op.plant(ctx, set, r); err != nil {
+			op.table.noteUnplanted(r, err)
 			return err
 		}
 	}
-	return m.open(ctx, set, r)
+	return op.open(ctx, set, r)
 }
 
 // plant creates a new replica's directories. It uses the newest seed whose files are
 // available, because one member's files may be damaged.
-func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	offers, err := m.peers.askSeeds(ctx, set)
+func (op *opener) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	offers, err := op.peers.askSeeds(ctx, set)
 	if err != nil {
 		return err
 	}
 	var errs []error
 	for _, o := range offers {
-		nodes := append([]quorate.NodeID{o.from}, m.peers.others(set, o.from)...)
-		err := m.fetcher.stage(ctx, m.files.shardConfig(r), o.info.Payload, m.downloader.orArchive(set.ID, nodes))
+		nodes := append([]quorate.NodeID{o.from}, op.peers.others(set, o.from)...)
+		err := op.fetcher.stage(ctx, op.files.shardConfig(r), o.info.Payload, op.downloader.orArchive(set.ID, nodes))
 		if err == nil {
-			return m.plantSeed(ctx, r, o)
+			return op.plantSeed(ctx, r, o)
 		}
 		errs = append(errs, fmt.Errorf("by the seed of node %v: %w", o.from, err))
 		if ctx.Err() != nil {
@@ -68,15 +68,15 @@ func (m *Manager) plant(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 }
 
 // plantSeed creates the directories from a seed whose files are here.
-func (m *Manager) plantSeed(ctx context.Context, r *replica, s offer) error {
-	if err := m.cfg.moment(momentSeeded); err != nil {
+func (op *opener) plantSeed(ctx context.Context, r *replica, s offer) error {
+	if err := op.moment(momentSeeded); err != nil {
 		return err
 	}
-	if err := m.cfg.Host.Join(ctx, r.set, r.id, s.bytes); err != nil {
+	if err := op.host.Join(ctx, r.set, r.id, s.bytes); err != nil {
 		return err
 	}
-	m.logger.Info("replica joins its set", "set", r.set, "replica", r.id, "index", s.info.Index, "seed_from", s.from)
-	return m.cfg.moment(momentJoined)
+	op.logger.Info("replica joins its set", "set", r.set, "replica", r.id, "index", s.info.Index, "seed_from", s.from)
+	return op.moment(momentJoined)
 }
 
 // FetchManifest fetches the files of a manifest that node from is about to install

@@ -1,44 +1,70 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/tenant/serieslimit"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
 )
 
+// opener starts replicas on their logs. It first forms a new set's replica, or lets a new member
+// join (join.go).
+type opener struct {
+	capacity   tsdbshard.Fill
+	series     *serieslimit.Keeper
+	client     *metasvc.Client
+	host       *raftset.Host
+	space      *space.Meter
+	peers      *peers
+	fetcher    *fetcher
+	guard      *spaceGuard
+	table      *table
+	registry   *registry
+	files      *replicaFiles
+	downloader *downloader
+
+	moment  func(moment) error
+	logger  *slog.Logger
+	metrics *metrics
+}
+
 // open opens a replica on its log. If its set is new, it forms the replica first. A
 // replica that cannot be opened is marked as broken until it can.
-func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (op *opener) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	start := time.Now()
 	if set.MayForm(r.id) {
-		if err := m.confirmNew(ctx, r, func(set *metasvc.ReplicaSet) bool { return set.MayForm(r.id) }); err != nil {
+		if err := op.confirmNew(ctx, r, func(set *metasvc.ReplicaSet) bool { return set.MayForm(r.id) }); err != nil {
 			return err
 		}
 	}
-	group, shard, err := m.openGroup(ctx, set, r)
-	if errors.Is(err, raftset.ErrNotFormed) && m.outdated(set) {
+	group, shard, err := op.openGroup(ctx, set, r)
+	if errors.Is(err, raftset.ErrNotFormed) && op.outdated(set) {
 		return errors.Join(errNotYet, err)
 	}
 	if err != nil {
-		if err = m.downloader.restoreClosed(ctx, r, err); ctx.Err() == nil {
-			m.table.mu.Lock()
+		if err = op.downloader.restoreClosed(ctx, r, err); ctx.Err() == nil {
+			op.table.mu.Lock()
 			r.retry.openFailed(err)
-			m.table.mu.Unlock()
+			op.table.mu.Unlock()
 			// A missing file may come back, for example with a disk that is mounted
 			// late. But no request waits for that.
-			m.registry.markBroken(r, err, r.retry.permanent || errors.Is(err, fs.ErrNotExist))
+			op.registry.markBroken(r, err, r.retry.permanent || errors.Is(err, fs.ErrNotExist))
 		}
 		return err
 	}
-	m.serveOpen(r, group, shard)
+	op.serveOpen(r, group, shard)
 	status := group.Status()
-	m.logger.Info("replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "shard", set.Shard, "base", set.Base,
+	op.logger.Info("replica opened", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "shard", set.Shard, "base", set.Base,
 		"index", status.ManifestIndex, "log_bytes", status.LogBytes, "took", time.Since(start))
 	return nil
 }
@@ -46,13 +72,13 @@ func (m *Manager) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // confirmNew returns nil if a current map says that a replica is still to be created. A
 // node whose disk went back in time passes through old maps while it catches up. They
 // would have it create a replica again that has voted since (PROTOCOL 2).
-func (m *Manager) confirmNew(ctx context.Context, r *replica, isNew func(*metasvc.ReplicaSet) bool) error {
-	if !m.cfg.Client.MapCurrent() {
-		if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
+func (op *opener) confirmNew(ctx context.Context, r *replica, isNew func(*metasvc.ReplicaSet) bool) error {
+	if !op.client.MapCurrent() {
+		if err := op.client.ConfirmMap(ctx); err != nil {
 			return errors.Join(errNotYet, err)
 		}
 	}
-	if set := m.cfg.Client.Map().Set(r.set); set == nil || !isNew(set) {
+	if set := op.client.Map().Set(r.set); set == nil || !isNew(set) {
 		return errNotYet
 	}
 	return nil
@@ -61,8 +87,8 @@ func (m *Manager) confirmNew(ctx context.Context, r *replica, isNew func(*metasv
 // outdated reports whether a set's record may have changed since it was read. A start
 // begins with a map from an earlier run. A set that is open in that map may be sealed
 // by now, and its log deleted.
-func (m *Manager) outdated(set *metasvc.ReplicaSet) bool {
-	current := m.cfg.Client.Map()
+func (op *opener) outdated(set *metasvc.ReplicaSet) bool {
+	current := op.client.Map()
 	return current.Loaded() || current.Set(set.ID) != set
 }
 
@@ -83,17 +109,17 @@ func isPermanent(err error) bool {
 
 // openGroup opens the replica. It first forms and reports it (PROTOCOL 2) if its set is
 // new, or has opened without this replica.
-func (m *Manager) openGroup(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (*raftset.Group, *tsdbshard.Shard, error) {
+func (op *opener) openGroup(ctx context.Context, set *metasvc.ReplicaSet, r *replica) (*raftset.Group, *tsdbshard.Shard, error) {
 	if set.MayForm(r.id) {
-		if err := m.form(ctx, set, r); err != nil {
+		if err := op.form(ctx, set, r); err != nil {
 			return nil, nil, err
 		}
 	}
-	shard, err := tsdbshard.New(m.files.shardConfig(r))
+	shard, err := tsdbshard.New(op.files.shardConfig(r))
 	if err != nil {
 		return nil, nil, err
 	}
-	group, err := m.cfg.Host.Open(ctx, r.set, r.id, shard)
+	group, err := op.host.Open(ctx, r.set, r.id, shard)
 	if err != nil {
 		return nil, nil, errors.Join(err, shard.Close())
 	}
@@ -102,18 +128,18 @@ func (m *Manager) openGroup(ctx context.Context, set *metasvc.ReplicaSet, r *rep
 
 // form writes the set's genesis to disk and reports it. The genesis is identical on all
 // members, because all of it comes from the map's record.
-func (m *Manager) form(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if err := m.space.Admits(0); err != nil {
+func (op *opener) form(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if err := op.space.Admits(0); err != nil {
 		return fmt.Errorf("form set %v: %w", r.set, err)
 	}
 	genesis := raftset.Genesis{Set: r.set, Replica: r.id, Payload: tsdbshard.GenesisPayload(set.Bounds)}
 	for _, v := range set.Members {
 		genesis.Voters = append(genesis.Voters, raftset.Member{Node: v.Node, Replica: v.Replica})
 	}
-	if err := m.cfg.Host.Form(ctx, genesis); err != nil {
+	if err := op.host.Form(ctx, genesis); err != nil {
 		return fmt.Errorf("form set %v: %w", r.set, err)
 	}
-	if err := m.cfg.Client.ReportFormed(ctx, r.set, r.id); err != nil {
+	if err := op.client.ReportFormed(ctx, r.set, r.id); err != nil {
 		return fmt.Errorf("report set %v as formed: %w", r.set, err)
 	}
 	return nil
@@ -122,23 +148,75 @@ func (m *Manager) form(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 // handleFailure closes a replica that stopped by itself, and reopens it once. What the
 // replica reads then was rewritten and fsynced by raftset. If it fails again soon, the
 // disk is the cause, and further attempts would only wear the disk.
-func (m *Manager) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (op *opener) handleFailure(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	group, reason := r.group, r.group.Status().Broken
-	m.logger.Error("replica stopped", "set", r.set, "replica", r.id, "err", reason)
-	m.metrics.failures.Inc()
+	op.logger.Error("replica stopped", "set", r.set, "replica", r.id, "err", reason)
+	op.metrics.failures.Inc()
 	now := time.Now()
-	m.table.mu.Lock()
+	op.table.mu.Lock()
 	if !errors.Is(reason, raftset.ErrReopen) { // which says nothing against the disk
 		r.retry.stopped(now)
 	}
 	permanent := r.retry.permanent
-	m.table.mu.Unlock()
-	m.registry.markBroken(r, reason, permanent)
+	op.table.mu.Unlock()
+	op.registry.markBroken(r, reason, permanent)
 	if err := group.Close(); err != nil {
-		m.logger.Warn("closing a stopped replica failed", "set", r.set, "err", err)
+		op.logger.Warn("closing a stopped replica failed", "set", r.set, "err", err)
 	}
 	if permanent {
 		return nil
 	}
-	return m.open(ctx, set, r)
+	return op.open(ctx, set, r)
+}
+
+// openGivenUp opens a replica if it has a log. Without one, it has never voted.
+func (op *opener) openGivenUp(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	there, err := op.host.Exists(r.set, r.id)
+	if err != nil {
+		return err
+	}
+	if !there {
+		return errNotYet
+	}
+	return op.open(ctx, set, r)
+}
+
+// serveOpen adds a replica that runs on its log to the router.
+func (op *opener) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.Shard) {
+	remote := len(op.files.absentBlocks(r, shard)) > 0
+	op.table.mu.Lock()
+	r.remote = remote
+	r.group, r.shard, r.opened = group, shard, time.Now()
+	r.retry.recovered()
+	op.table.mu.Unlock()
+	op.metrics.opened.Inc()
+	served := replicas.NewOpen(r.set, group, shard, op.client)
+	served.AdmitBy(func() error { return op.guard.refused(r) })
+	served.DoubtBy(func() bool { return op.isDoubted(r) })
+	served.LimitSeries(op.series)
+	served.LimitFill(cmp.Or(op.capacity, tsdbshard.Capacity()), func() (tsdbshard.Fill, bool) { return op.baseFill(r.set) })
+	op.registry.Add(served)
+}
+
+// baseFill returns the fill of the set below an overlay. It is zero for other sets.
+func (op *opener) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
+	current := op.client.Map()
+	set := current.Set(id)
+	if set == nil || set.Base == 0 {
+		return tsdbshard.Fill{}, set != nil
+	}
+	record := current.Set(set.Base)
+	if record == nil || record.Sealed == nil {
+		return tsdbshard.Fill{}, false
+	}
+	base, unpin := op.table.pinBase(set.Base)
+	defer unpin()
+	return tsdbshard.BaseFill(record.Sealed.File, base)
+}
+
+// isDoubted reports whether a replica is damaged, or differs from other replicas.
+func (op *opener) isDoubted(r *replica) bool {
+	op.table.mu.Lock()
+	defer op.table.mu.Unlock()
+	return r.damage.known() || r.compared.disputed.Valid()
 }

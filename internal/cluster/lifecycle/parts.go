@@ -11,6 +11,8 @@ type executors struct {
 	sealer     *sealer
 	remover    *remover
 	switcher   *switcher
+	opener     *opener
+	repairer   *repairer
 }
 
 // buildParts builds the executors, and the background jobs that use them.
@@ -43,5 +45,16 @@ func (m *Manager) buildParts() {
 		trash: m.trash,
 		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader, sealer: m.sealer, remover: m.remover,
 		now: cfg.Now, moment: cfg.moment, logger: m.logger,
+	}
+	m.opener = &opener{
+		capacity: cfg.Capacity, series: cfg.Series, client: cfg.Client, host: cfg.Host, space: m.space, peers: m.peers,
+		fetcher: m.fetcher, guard: m.guard,
+		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader,
+		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
+	}
+	m.repairer = &repairer{
+		node: cfg.Node, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, fitness: cfg.Fitness, peers: m.peers,
+		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader, remover: m.remover, switcher: m.switcher,
+		now: cfg.Now, logger: m.logger, metrics: m.metrics,
 	}
 }

@@ -1,13 +1,11 @@
 package lifecycle
 
 import (
-	"cmp"
 	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -135,37 +133,4 @@ func hasFailed(g *raftset.Group) bool {
 	default:
 		return false
 	}
-}
-
-// serveOpen adds a replica that runs on its log to the router.
-func (m *Manager) serveOpen(r *replica, group *raftset.Group, shard *tsdbshard.Shard) {
-	remote := len(m.files.absentBlocks(r, shard)) > 0
-	m.table.mu.Lock()
-	r.remote = remote
-	r.group, r.shard, r.opened = group, shard, time.Now()
-	r.retry.recovered()
-	m.table.mu.Unlock()
-	m.metrics.opened.Inc()
-	served := replicas.NewOpen(r.set, group, shard, m.cfg.Client)
-	served.AdmitBy(func() error { return m.guard.refused(r) })
-	served.DoubtBy(func() bool { return m.isDoubted(r) })
-	served.LimitSeries(m.cfg.Series)
-	served.LimitFill(cmp.Or(m.cfg.Capacity, tsdbshard.Capacity()), func() (tsdbshard.Fill, bool) { return m.baseFill(r.set) })
-	m.cfg.Replicas.Add(served)
-}
-
-// baseFill returns the fill of the set below an overlay. It is zero for other sets.
-func (m *Manager) baseFill(id setID) (_ tsdbshard.Fill, complete bool) {
-	current := m.cfg.Client.Map()
-	set := current.Set(id)
-	if set == nil || set.Base == 0 {
-		return tsdbshard.Fill{}, set != nil
-	}
-	record := current.Set(set.Base)
-	if record == nil || record.Sealed == nil {
-		return tsdbshard.Fill{}, false
-	}
-	base, unpin := m.table.pinBase(set.Base)
-	defer unpin()
-	return tsdbshard.BaseFill(record.Sealed.File, base)
 }

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -117,4 +118,19 @@ func (m *Manager) Progress() map[setID]uint64 {
 		}
 	}
 	return progress
+}
+
+// Damaged returns the sets whose replica on this node has a damaged file, differs from a majority
+// or cannot be opened, and what is wrong with it. Heartbeats may tell the last only after
+// brokenAfter, because the replica is then replaced. Queries can fail from the start.
+func (m *Manager) Damaged() map[quorate.ReplicaSetID]string {
+	m.table.mu.Lock()
+	defer m.table.mu.Unlock()
+	damaged := make(map[quorate.ReplicaSetID]string)
+	for set, r := range m.table.replicas {
+		if err := cmp.Or(r.damage.err, r.retry.broken); err != nil {
+			damaged[set] = err.Error()
+		}
+	}
+	return damaged
 }

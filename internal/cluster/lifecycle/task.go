@@ -56,11 +56,11 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	switch what {
 	case workNone:
 	case workOpen:
-		t.run, t.lane = m.open, m.openers
+		t.run, t.lane = m.opener.open, m.openers
 	case workReopen:
-		t.run, t.lane = m.handleFailure, m.openers
+		t.run, t.lane = m.opener.handleFailure, m.openers
 	case workOpenGivenUp:
-		t.run, t.lane = m.openGivenUp, m.openers
+		t.run, t.lane = m.opener.openGivenUp, m.openers
 	case workSeal:
 		t.run, t.lane = m.sealUnlessStarting, m.workers
 	case workSwap:
@@ -76,7 +76,7 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workDrop:
 		t.run, t.lane = m.remover.drop, m.openers
 	case workJoin:
-		t.run, t.lane = m.join, m.fetchers
+		t.run, t.lane = m.opener.join, m.fetchers
 	case workFetch:
 		t.run, t.lane = m.downloader.fetchSealed, m.fetchers
 	case workJoined:
@@ -92,9 +92,9 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workHandOver:
 		t.run, t.lane = m.handOver, m.openers
 	case workMend:
-		t.run, t.lane = m.mend, m.workers
+		t.run, t.lane = m.repairer.mend, m.workers
 	case workCheckArchive:
-		t.run, t.lane = m.mendRemote, m.workers
+		t.run, t.lane = m.repairer.mendRemote, m.workers
 	case workGiveWay:
 		t.run, t.lane = m.giveWay, m.openers
 	case workRefound:
