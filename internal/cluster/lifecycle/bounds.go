@@ -12,7 +12,7 @@ import (
 
 // changeBounds writes the bounds that the map intends to the set's log. The set's
 // leader does this (PROTOCOL 4, 13). Repeating the command is harmless.
-func (m *Manager) changeBounds(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (l *leaderTasks) changeBounds(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	bounds, ok := set.Intent.Bounds()
 	if !ok {
 		return fmt.Errorf("set %v: the payload of intent %d is no bounds command", r.set, set.Intent.ID)
@@ -30,9 +30,9 @@ func (m *Manager) changeBounds(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if !result.Applied {
 		return quorate.Errorf(quorate.Unavailable, "set %v: intent %d wants bounds %+v, and the set has %+v", r.set, set.Intent.ID, bounds, result.Bounds)
 	}
-	if err := m.cfg.Client.ConfirmBoundsIntent(ctx, r.set, set.Intent.ID, result.Index, result.Newest); err != nil {
+	if err := l.client.ConfirmBoundsIntent(ctx, r.set, set.Intent.ID, result.Index, result.Newest); err != nil {
 		return fmt.Errorf("confirm the bounds of set %v: %w", r.set, err)
 	}
-	m.logger.Info("bounds of a set changed", "set", r.set, "range", bounds.Range, "version", bounds.Version, "index", result.Index)
+	l.logger.Info("bounds of a set changed", "set", r.set, "range", bounds.Range, "version", bounds.Version, "index", result.Index)
 	return nil
 }

@@ -83,15 +83,15 @@ func (p *preference) made(now time.Time) {
 }
 
 // handOver transfers the leadership to the preferred member.
-func (m *Manager) handOver(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (l *leaderTasks) handOver(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	preferred := set.Members[0]
-	m.table.mu.Lock()
+	l.table.mu.Lock()
 	r.prefer.made(time.Now()) // also when it fails: it is no matter of haste
-	m.table.mu.Unlock()
+	l.table.mu.Unlock()
 	if err := transfer(ctx, r.group, preferred.Replica); err != nil {
 		return fmt.Errorf("hand set %v over to its preferred leader %v: %w", r.set, preferred.Replica, err)
 	}
-	m.metrics.handovers.Inc()
-	m.logger.Info("set handed over to its preferred leader", "set", r.set, "replica", preferred.Replica, "node", preferred.Node)
+	l.metrics.handovers.Inc()
+	l.logger.Info("set handed over to its preferred leader", "set", r.set, "replica", preferred.Replica, "node", preferred.Node)
 	return nil
 }

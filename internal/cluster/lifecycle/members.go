@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 )
@@ -38,12 +40,25 @@ const (
 	momentRemoved  moment = "the old member is removed"
 )
 
+// leaderTasks are the tasks of a replica that leads its set: changes of members, of bounds (bounds.go)
+// and of the leader (handover.go). They touch no file.
+type leaderTasks struct {
+	client  *metasvc.Client
+	fitness fitness.Levels
+	peers   *peers
+	table   *table
+
+	moment  func(moment) error
+	logger  *slog.Logger
+	metrics *metrics
+}
+
 // changeMembers executes the change of members that the map intends. The set's leader
 // does this (PROTOCOL 4). The new member becomes a learner and, when it has caught up,
 // a voter. Only then is the old member removed. Each step is an entry of the set's log.
 // After a crash or under another leader, the next step follows from the configuration
 // alone.
-func (m *Manager) changeMembers(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+func (l *leaderTasks) changeMembers(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
 	change, ok := set.Changing()
 	if !ok {
 		return nil
@@ -51,42 +66,42 @@ func (m *Manager) changeMembers(ctx context.Context, set *metasvc.ReplicaSet, r 
 	if err := confirmLead(ctx, r.group); err != nil {
 		return err
 	}
-	if err := m.stillIntended(ctx, set); err != nil {
+	if err := stillIntended(ctx, l.client, set); err != nil {
 		return err
 	}
-	if err := m.removeStrangers(ctx, set, r, change); err != nil {
+	if err := l.removeStrangers(ctx, set, r, change); err != nil {
 		return err
 	}
 	if change.Add.Replica != 0 {
-		if err := m.admit(ctx, r, raftset.Member{Node: change.Add.Node, Replica: change.Add.Replica}); err != nil {
+		if err := l.admit(ctx, r, raftset.Member{Node: change.Add.Node, Replica: change.Add.Replica}); err != nil {
 			return err
 		}
 	}
 	if change.Remove != 0 {
-		if err := m.stillIntended(ctx, set); err != nil {
+		if err := stillIntended(ctx, l.client, set); err != nil {
 			return err
 		}
-		if err := m.remove(ctx, r, change.Remove); err != nil {
+		if err := l.remove(ctx, r, change.Remove); err != nil {
 			return err
 		}
 	}
 	configuration := r.group.Configuration()
-	if err := m.cfg.Client.ConfirmIntent(ctx, r.set, set.Intent.ID, configuration.Index); err != nil {
+	if err := l.client.ConfirmIntent(ctx, r.set, set.Intent.ID, configuration.Index); err != nil {
 		return fmt.Errorf("confirm the members of set %v: %w", r.set, err)
 	}
-	m.logger.Info("members of a set changed", "set", r.set, "added", change.Add.Replica, "removed", change.Remove, "index", configuration.Index)
+	l.logger.Info("members of a set changed", "set", r.set, "added", change.Add.Replica, "removed", change.Remove, "index", configuration.Index)
 	return nil
 }
 
 // stillIntended checks that the metadata leader still has the intent in a set's record.
 // An intent that was given up must not be executed.
-func (m *Manager) stillIntended(ctx context.Context, set *metasvc.ReplicaSet) error {
+func stillIntended(ctx context.Context, client *metasvc.Client, set *metasvc.ReplicaSet) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := m.cfg.Client.ConfirmMap(ctx); err != nil {
+	if err := client.ConfirmMap(ctx); err != nil {
 		return errors.Join(errNotYet, err)
 	}
-	if now := m.cfg.Client.Map().Set(set.ID); now == nil || now.Intent == nil || now.Intent.ID != set.Intent.ID {
+	if now := client.Map().Set(set.ID); now == nil || now.Intent == nil || now.Intent.ID != set.Intent.ID {
 		return errNotYet
 	}
 	return nil
@@ -144,12 +159,12 @@ func replicaOn(members []raftset.Member, node quorate.NodeID) replicaID {
 
 // removeStrangers removes learners that remain from a change that was given up. They
 // have no vote, and only receive the log.
-func (m *Manager) removeStrangers(ctx context.Context, set *metasvc.ReplicaSet, r *replica, change metasvc.MemberChange) error {
+func (l *leaderTasks) removeStrangers(ctx context.Context, set *metasvc.ReplicaSet, r *replica, change metasvc.MemberChange) error {
 	for _, learner := range r.group.Configuration().Learners {
 		if learner.Replica == change.Add.Replica || set.HasMember(learner.Replica) {
 			continue
 		}
-		m.logger.Warn("learner of an earlier change is removed", "set", r.set, "replica", learner.Replica, "node", learner.Node)
+		l.logger.Warn("learner of an earlier change is removed", "set", r.set, "replica", learner.Replica, "node", learner.Node)
 		if err := step(ctx, func(ctx context.Context) error { return r.group.RemoveMember(ctx, learner.Replica) }); err != nil {
 			return fmt.Errorf("remove learner %v of set %v: %w", learner.Replica, r.set, err)
 		}
@@ -160,7 +175,7 @@ func (m *Manager) removeStrangers(ctx context.Context, set *metasvc.ReplicaSet, 
 // admit makes a new member a voter. When it returns nil, the change is committed; it is
 // not enough that the latest configuration in the log has it. It returns an error while
 // the member is not a voter yet.
-func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member) error {
+func (l *leaderTasks) admit(ctx context.Context, r *replica, newcomer raftset.Member) error {
 	configuration := r.group.Configuration()
 	if indexOf(configuration.Voters, newcomer.Replica) >= 0 {
 		return promote(ctx, r, newcomer)
@@ -168,17 +183,17 @@ func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member
 	if indexOf(configuration.Learners, newcomer.Replica) < 0 {
 		// Only add it when it runs, so that a replica that never starts leaves no
 		// learner behind.
-		ready, err := m.peers.isReady(ctx, r.set, newcomer)
+		ready, err := l.peers.isReady(ctx, r.set, newcomer)
 		if err != nil || !ready {
 			return errors.Join(errNotYet, err)
 		}
 		if err := step(ctx, func(ctx context.Context) error { return r.group.AddLearner(ctx, newcomer) }); err != nil {
 			return fmt.Errorf("add learner %v to set %v: %w", newcomer, r.set, err)
 		}
-		m.table.mu.Lock()
+		l.table.mu.Lock()
 		r.caughtUp = 0
-		m.table.mu.Unlock()
-		if err := m.cfg.moment(momentLearner); err != nil {
+		l.table.mu.Unlock()
+		if err := l.moment(momentLearner); err != nil {
 			return err
 		}
 	}
@@ -186,16 +201,16 @@ func (m *Manager) admit(ctx context.Context, r *replica, newcomer raftset.Member
 	if isCaughtUp(r.group, newcomer.Replica, time.Now()) {
 		looks = r.caughtUp + 1
 	}
-	m.table.mu.Lock()
+	l.table.mu.Lock()
 	r.caughtUp = looks
-	m.table.mu.Unlock()
+	l.table.mu.Unlock()
 	if looks < caughtUpLooks {
 		return errNotYet
 	}
 	if err := promote(ctx, r, newcomer); err != nil {
 		return err
 	}
-	return m.cfg.moment(momentPromoted)
+	return l.moment(momentPromoted)
 }
 
 func promote(ctx context.Context, r *replica, newcomer raftset.Member) error {
@@ -219,9 +234,9 @@ func isCaughtUp(g *raftset.Group, replica replicaID, now time.Time) bool {
 
 // remove removes a member. When it returns nil, the change is committed. A leader that
 // is to be removed first transfers the leadership, and the next leader removes it.
-func (m *Manager) remove(ctx context.Context, r *replica, old replicaID) error {
+func (l *leaderTasks) remove(ctx context.Context, r *replica, old replicaID) error {
 	if old == r.id {
-		to, ok := successor(r.group, m.cfg.Fitness)
+		to, ok := successor(r.group, l.fitness)
 		if !ok {
 			return errNotYet
 		}
@@ -233,7 +248,7 @@ func (m *Manager) remove(ctx context.Context, r *replica, old replicaID) error {
 	if err := step(ctx, func(ctx context.Context) error { return r.group.RemoveMember(ctx, old) }); err != nil {
 		return fmt.Errorf("remove member %v of set %v: %w", old, r.set, err)
 	}
-	return m.cfg.moment(momentRemoved)
+	return l.moment(momentRemoved)
 }
 
 // replicaID abbreviates the type of replica IDs.

@@ -231,7 +231,7 @@ func TestProtocol4AChangeIsConfirmedOnlyWhenItIsCommitted(t *testing.T) {
 		leader.manager.table.mu.Unlock()
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		if err := leader.manager.remove(ctx, r, member.Replica); err == nil {
+		if err := leader.manager.leader.remove(ctx, r, member.Replica); err == nil {
 			t.Error("the removal passes for made before it is committed")
 		}
 		if now := c.one().client.Map().Set(set.ID); now.Intent == nil {

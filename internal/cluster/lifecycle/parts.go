@@ -13,6 +13,8 @@ type executors struct {
 	switcher   *switcher
 	opener     *opener
 	repairer   *repairer
+	leader     *leaderTasks
+	refounder  *refounder
 }
 
 // buildParts builds the executors, and the background jobs that use them.
@@ -56,5 +58,14 @@ func (m *Manager) buildParts() {
 		node: cfg.Node, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, fitness: cfg.Fitness, peers: m.peers,
 		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader, remover: m.remover, switcher: m.switcher,
 		now: cfg.Now, logger: m.logger, metrics: m.metrics,
+	}
+	m.leader = &leaderTasks{
+		client: cfg.Client, fitness: cfg.Fitness, peers: m.peers, table: m.table,
+		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
+	}
+	m.refounder = &refounder{
+		node: cfg.Node, dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, space: m.space,
+		table: m.table, registry: m.registry, files: m.files,
+		moment: cfg.moment, logger: m.logger,
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -30,94 +32,111 @@ const (
 
 var errRefounding = errors.New("its set is being refounded")
 
+// refounder recovers a set that has lost its majority (PROTOCOL 36). It describes what is left of a
+// replica (remains.go), and creates a new one from that or from the archive.
+type refounder struct {
+	node     quorate.NodeID
+	dataDir  string
+	client   *metasvc.Client
+	host     *raftset.Host
+	archive  Archive // nil if there is none
+	space    *space.Meter
+	table    *table
+	registry *registry
+	files    *replicaFiles
+
+	moment func(moment) error
+	logger *slog.Logger
+}
+
 // giveWay stops the old replica of a set that is refounded here. Its files stay.
-func (m *Manager) giveWay(_ context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	m.cfg.Replicas.Break(r.set, errRefounding, false)
-	if err := m.table.stop(r); err != nil {
-		m.logger.Warn("closing a replica for a refounding failed", "set", r.set, "err", err)
+func (rf *refounder) giveWay(_ context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	rf.registry.Break(r.set, errRefounding, false)
+	if err := rf.table.stop(r); err != nil {
+		rf.logger.Warn("closing a replica for a refounding failed", "set", r.set, "err", err)
 	}
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	m.table.replicas[r.set] = newReplica(r.set, set.Founder)
+	rf.table.mu.Lock()
+	defer rf.table.mu.Unlock()
+	rf.table.replicas[r.set] = newReplica(r.set, set.Founder)
 	return nil
 }
 
 // refound creates the only replica of a refounded set, and confirms that (PROTOCOL 36).
 // The source stays as it is, so after a crash the task starts again. The old replicas
 // leave after the confirmation, and then the new one is opened like any other.
-func (m *Manager) refound(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
-	if err := m.stillIntended(ctx, set); err != nil {
+func (rf *refounder) refound(ctx context.Context, set *metasvc.ReplicaSet, r *replica) error {
+	if err := stillIntended(ctx, rf.client, set); err != nil {
 		return err
 	}
-	made, err := m.cfg.Host.Exists(set.ID, set.Founder)
+	made, err := rf.host.Exists(set.ID, set.Founder)
 	if err == nil && !made {
-		err = m.makeFounder(ctx, set)
+		err = rf.makeFounder(ctx, set)
 	}
 	if err != nil {
-		m.table.noteUnplanted(r, err)
+		rf.table.noteUnplanted(r, err)
 		return fmt.Errorf("refound set %v: %w", set.ID, err)
 	}
-	m.table.mu.Lock()
+	rf.table.mu.Lock()
 	r.retry.recovered()
-	m.table.mu.Unlock()
-	if err := m.cfg.moment(momentRefounded); err != nil {
+	rf.table.mu.Unlock()
+	if err := rf.moment(momentRefounded); err != nil {
 		return err
 	}
-	founder, err := m.cfg.Host.Remains(set.ID, set.Founder)
+	founder, err := rf.host.Remains(set.ID, set.Founder)
 	if err != nil {
 		return err
 	}
-	if err := m.cfg.Client.ConfirmIntent(ctx, set.ID, set.Intent.ID, founder.Index); err != nil {
+	if err := rf.client.ConfirmIntent(ctx, set.ID, set.Intent.ID, founder.Index); err != nil {
 		return fmt.Errorf("confirm the refounding of set %v: %w", set.ID, err)
 	}
-	tell := m.logger.Warn
-	if m.cfg.Client.Map().Cluster.OnHold() { // a restore refounds every open set
-		tell = m.logger.Info
+	tell := rf.logger.Warn
+	if rf.client.Map().Cluster.OnHold() { // a restore refounds every open set
+		tell = rf.logger.Info
 	}
 	tell("set refounded", "set", set.ID, "replica", set.Founder, "range", set.Bounds.Range, "index", founder.Index)
 	return nil
 }
 
 // makeFounder writes the new replica's blocks, and then its manifest.
-func (m *Manager) makeFounder(ctx context.Context, set *metasvc.ReplicaSet) error {
-	if err := m.space.Admits(0); err != nil {
+func (rf *refounder) makeFounder(ctx context.Context, set *metasvc.ReplicaSet) error {
+	if err := rf.space.Admits(0); err != nil {
 		return err
 	}
 	// Without a manifest, these files never were a replica's.
-	if err := os.RemoveAll(setDir(m.cfg.DataDir, set.ID, set.Founder)); err != nil {
+	if err := os.RemoveAll(setDir(rf.dataDir, set.ID, set.Founder)); err != nil {
 		return err
 	}
 	count := uint64(set.Refoundings) //nolint:gosec // not negative
 	start := raftset.Refounding{
-		Set: set.ID, Voter: raftset.Member{Node: m.cfg.Node, Replica: set.Founder},
+		Set: set.ID, Voter: raftset.Member{Node: rf.node, Replica: set.Founder},
 		Index: count << refoundIndexShift, Term: count << refoundTermShift, Payload: tsdbshard.GenesisPayload(set.Bounds),
 	}
 	if set.Point != "" {
-		if err := m.resume(ctx, set, &start); err != nil {
+		if err := rf.resume(ctx, set, &start); err != nil {
 			return fmt.Errorf("read its tail in the archive: %w", err)
 		}
 	} else if refounding, _ := set.Refounding(); refounding.Source != 0 {
-		if err := m.rescue(ctx, set, refounding, &start); err != nil {
+		if err := rf.rescue(ctx, set, refounding, &start); err != nil {
 			return fmt.Errorf("read replica %v: %w", refounding.Source, err)
 		}
 	}
-	if err := m.cfg.moment(momentRescued); err != nil {
+	if err := rf.moment(momentRescued); err != nil {
 		return err
 	}
-	return m.cfg.Host.Refound(ctx, start)
+	return rf.host.Refound(ctx, start)
 }
 
 // rescue gives the new replica the source's blocks and its whole log. That includes entries
 // that the source does not know to be committed, because they may have been acknowledged.
-func (m *Manager) rescue(ctx context.Context, set *metasvc.ReplicaSet, from metasvc.Refounding, start *raftset.Refounding) (err error) {
-	remains, survey, err := m.survey(ctx, set.ID, from.Source)
+func (rf *refounder) rescue(ctx context.Context, set *metasvc.ReplicaSet, from metasvc.Refounding, start *raftset.Refounding) (err error) {
+	remains, survey, err := rf.survey(ctx, set.ID, from.Source)
 	if errors.Is(err, fs.ErrNotExist) && from.Partial {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	rescue, err := tsdbshard.NewRescue(ctx, survey, m.files.shardConfig(newReplica(set.ID, set.Founder)), set.ReadRange())
+	rescue, err := tsdbshard.NewRescue(ctx, survey, rf.files.shardConfig(newReplica(set.ID, set.Founder)), set.ReadRange())
 	if err != nil {
 		return err
 	}
@@ -141,16 +160,16 @@ func beginAfter(start *raftset.Refounding, index, term uint64) {
 }
 
 // resume gives a refounded set its tail in a point. The tail's blocks stay in the archive.
-func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *raftset.Refounding) (err error) {
-	if m.cfg.Archive == nil {
+func (rf *refounder) resume(ctx context.Context, set *metasvc.ReplicaSet, start *raftset.Refounding) (err error) {
+	if rf.archive == nil {
 		return errors.New("this node has no archive")
 	}
 	began := time.Now()
-	folder, tail, err := m.cfg.Archive.Tail(ctx, set.Point, set.ID)
+	folder, tail, err := rf.archive.Tail(ctx, set.Point, set.ID)
 	if err != nil {
 		return err
 	}
-	rescue, err := tsdbshard.ResumeRescue(ctx, m.files.shardConfig(newReplica(set.ID, set.Founder)), tail.Manifest, tail.Index)
+	rescue, err := tsdbshard.ResumeRescue(ctx, rf.files.shardConfig(newReplica(set.ID, set.Founder)), tail.Manifest, tail.Index)
 	if err != nil {
 		return err
 	}
@@ -160,7 +179,7 @@ func (m *Manager) resume(ctx context.Context, set *metasvc.ReplicaSet, start *ra
 	}
 	beginAfter(start, tail.Through, tail.Last.Term)
 	if start.Payload, err = rescue.Finish(ctx, set.Bounds, start.Index); err == nil {
-		m.logger.Info("tail of a set read from the archive", "set", set.ID, "point", set.Point, "pieces", len(tail.Pieces), "took", time.Since(began))
+		rf.logger.Info("tail of a set read from the archive", "set", set.ID, "point", set.Point, "pieces", len(tail.Pieces), "took", time.Since(began))
 	}
 	return err
 }

@@ -166,7 +166,7 @@ func TestProtocol36ADamagedPageLosesOnlyWhatNeedsIt(t *testing.T) {
 		set := *r.set()
 		set.Founder = replicaID(100 + at)
 		var start raftset.Refounding
-		require.NoError(t, r.manager.rescue(t.Context(), &set, metasvc.Refounding{Source: 2, Partial: true}, &start), "byte %d", at)
+		require.NoError(t, r.manager.refounder.rescue(t.Context(), &set, metasvc.Refounding{Source: 2, Partial: true}, &start), "byte %d", at)
 		shard, err := tsdbshard.New(r.manager.files.shardConfig(newReplica(set.ID, set.Founder)))
 		require.NoError(t, err)
 		require.NoError(t, shard.Open(t.Context(), start.Payload, start.Index))

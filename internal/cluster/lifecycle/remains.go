@@ -43,32 +43,36 @@ type Remains struct {
 
 // Remains reads all files of a replica, which may be open, broken or quarantined. It
 // changes nothing.
-func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quorate.ReplicaID) (found Remains, err error) {
+func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quorate.ReplicaID) (Remains, error) {
+	return m.refounder.remains(ctx, set, id)
+}
+
+func (rf *refounder) remains(ctx context.Context, set *metasvc.ReplicaSet, id quorate.ReplicaID) (found Remains, err error) {
 	for {
 		var index uint64
-		if found, index, err = m.readRemains(ctx, set, id); err != nil {
+		if found, index, err = rf.readRemains(ctx, set, id); err != nil {
 			return found, err
 		}
-		if now := m.cfg.Client.Map().Set(set.ID); set.Sealed == nil && now != nil && now.Sealed != nil {
+		if now := rf.client.Map().Set(set.ID); set.Sealed == nil && now != nil && now.Sealed != nil {
 			set = now // its file may have replaced the log
 			continue
 		}
 		// A flush of an open replica deletes files, which looks like damage.
-		if now, err := m.cfg.Host.Remains(set.ID, id); found.Damage == "" || err != nil || now.Index == index {
+		if now, err := rf.host.Remains(set.ID, id); found.Damage == "" || err != nil || now.Index == index {
 			break
 		}
 	}
-	if found.Diverged, err = m.cfg.Host.Diverged(set.ID, id); err != nil {
+	if found.Diverged, err = rf.host.Diverged(set.ID, id); err != nil {
 		return found, err
 	}
-	if g, open := m.cfg.Host.Group(set.ID); open && g.Replica() == id {
+	if g, open := rf.host.Group(set.ID); open && g.Replica() == id {
 		if why := g.Status().Held; why != "" {
 			found.Held, found.Doubt = true, why
 		}
 	}
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	r := m.table.replicas[set.ID]
+	rf.table.mu.Lock()
+	defer rf.table.mu.Unlock()
+	r := rf.table.replicas[set.ID]
 	if r == nil || r.id != id {
 		return found, nil
 	}
@@ -80,18 +84,18 @@ func (m *Manager) Remains(ctx context.Context, set *metasvc.ReplicaSet, id quora
 }
 
 // readRemains also returns the index of the manifest that it has read.
-func (m *Manager) readRemains(ctx context.Context, set *metasvc.ReplicaSet, id replicaID) (found Remains, index uint64, err error) {
+func (rf *refounder) readRemains(ctx context.Context, set *metasvc.ReplicaSet, id replicaID) (found Remains, index uint64, err error) {
 	if set.Sealed != nil {
-		if sealed, err := m.files.openFile(set, newReplica(set.ID, id), set.Sealed.File); err == nil {
+		if sealed, err := rf.files.openFile(set, newReplica(set.ID, id), set.Sealed.File); err == nil {
 			return Remains{File: true}, 0, sealed.Close()
 		} else if !isPermanent(err) && !errors.Is(err, fs.ErrNotExist) {
 			return found, 0, err
 		}
-		if equal, err := m.files.substitutes(ctx, set, newReplica(set.ID, id)); len(equal) > 0 || err != nil {
+		if equal, err := rf.files.substitutes(ctx, set, newReplica(set.ID, id)); len(equal) > 0 || err != nil {
 			return Remains{File: err == nil}, 0, err
 		}
 	}
-	remains, survey, err := m.survey(ctx, set.ID, id)
+	remains, survey, err := rf.survey(ctx, set.ID, id)
 	if errors.Is(err, fs.ErrNotExist) {
 		return found, 0, nil
 	}
@@ -115,36 +119,36 @@ func (m *Manager) readRemains(ctx context.Context, set *metasvc.ReplicaSet, id r
 	if end.Doubt != nil {
 		found.Doubt = end.Doubt.Error()
 	}
-	found.File = found.Damage == "" && m.mayRebuild(set, id, survey.Seal)
+	found.File = found.Damage == "" && rf.mayRebuild(set, id, survey.Seal)
 	return found, remains.Index, nil
 }
 
 // mayRebuild reports whether a whole replica with a seal at an index can build its set's
 // file.
-func (m *Manager) mayRebuild(set *metasvc.ReplicaSet, id replicaID, seal uint64) bool {
+func (rf *refounder) mayRebuild(set *metasvc.ReplicaSet, id replicaID, seal uint64) bool {
 	if set.Sealed == nil || seal != set.Sealed.Index {
 		return false
 	}
-	if base := m.cfg.Client.Map().Set(set.Base); set.Base != 0 && (base == nil || !base.KeptOn(m.cfg.Node)) {
+	if base := rf.client.Map().Set(set.Base); set.Base != 0 && (base == nil || !base.KeptOn(rf.node)) {
 		return false
 	}
 	if report := reportOf(set, id); report != nil && report.Checksum != set.Sealed.Checksum {
 		return false
 	}
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
-	r := m.table.replicas[set.ID]
+	rf.table.mu.Lock()
+	defer rf.table.mu.Unlock()
+	r := rf.table.replicas[set.ID]
 	return r == nil || r.id != id || !r.seal.known || r.seal.checksum == set.Sealed.Checksum
 }
 
 // survey reads a replica's manifest and blocks. The error wraps fs.ErrNotExist if it has
 // neither a manifest, nor a log, nor blocks.
-func (m *Manager) survey(ctx context.Context, set setID, id replicaID) (*raftset.Remains, *tsdbshard.Survey, error) {
-	remains, err := m.cfg.Host.Remains(set, id)
+func (rf *refounder) survey(ctx context.Context, set setID, id replicaID) (*raftset.Remains, *tsdbshard.Survey, error) {
+	remains, err := rf.host.Remains(set, id)
 	if err != nil {
 		return nil, nil, err
 	}
-	survey, err := tsdbshard.SurveyBlocks(ctx, m.files.shardConfig(newReplica(set, id)), remains.Payload, remains.Index)
+	survey, err := tsdbshard.SurveyBlocks(ctx, rf.files.shardConfig(newReplica(set, id)), remains.Payload, remains.Index)
 	if err == nil && !remains.Found && survey.Index == remains.Index {
 		err = fs.ErrNotExist
 	}

@@ -86,19 +86,19 @@ func (m *Manager) newTask(what work, set *metasvc.ReplicaSet, r *replica) task {
 	case workLeave:
 		t.run, t.lane = m.remover.leave, m.openers
 	case workMembers:
-		t.run, t.lane = m.changeMembers, m.openers
+		t.run, t.lane = m.leader.changeMembers, m.openers
 	case workBounds:
-		t.run, t.lane = m.changeBounds, m.openers
+		t.run, t.lane = m.leader.changeBounds, m.openers
 	case workHandOver:
-		t.run, t.lane = m.handOver, m.openers
+		t.run, t.lane = m.leader.handOver, m.openers
 	case workMend:
 		t.run, t.lane = m.repairer.mend, m.workers
 	case workCheckArchive:
 		t.run, t.lane = m.repairer.mendRemote, m.workers
 	case workGiveWay:
-		t.run, t.lane = m.giveWay, m.openers
+		t.run, t.lane = m.refounder.giveWay, m.openers
 	case workRefound:
-		t.run, t.lane = m.refound, m.workers
+		t.run, t.lane = m.refounder.refound, m.workers
 	case workCool:
 		t.run, t.lane = m.switcher.cool, m.fetchers
 	case workWarm:
