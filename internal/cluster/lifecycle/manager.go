@@ -63,6 +63,8 @@ type Manager struct {
 	guard    *spaceGuard
 	relief   *relief
 	comparer *comparer
+	searcher *searcher
+	scrubber *scrubber
 	server   *server
 	fetcher  *fetcher
 	peers    *peers
@@ -149,8 +151,8 @@ func (m *Manager) Run(ctx context.Context) {
 	parts.Go(func() { m.guard.run(ctx) })
 	parts.Go(func() { m.relief.run(ctx) })
 	parts.Go(func() { m.resizePageCache(ctx) })
-	parts.Go(func() { m.scrub(ctx) })
-	parts.Go(func() { m.searchExpired(ctx) })
+	parts.Go(func() { m.scrubber.scrub(ctx) })
+	parts.Go(func() { m.searcher.searchExpired(ctx) })
 	parts.Go(func() { m.comparer.run(ctx) })
 	tick := waiting.NewTicker(reconcileEvery)
 	defer tick.Stop()

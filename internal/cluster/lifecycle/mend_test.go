@@ -191,7 +191,7 @@ func TestAHeartbeatCallsNoDamagedReplicaIntact(t *testing.T) {
 					r.harmDelta(t, set.ID, replica)
 					r.awaitOpen(t)
 				}
-				r.manager.scrubPass(t.Context(), newThrottle(1<<30))
+				r.manager.scrubber.scrubPass(t.Context(), newThrottle(1<<30))
 				if intact() {
 					t.Error("a damaged replica is told as intact")
 				}
@@ -214,7 +214,7 @@ func TestASealedFileThatVanishesIsFetchedAgain(t *testing.T) {
 		if err := os.Remove(filepath.Join(setDir(r.dir, set.ID, member.Replica), tsdbshard.SealedFileName(c.set().Sealed.File))); err != nil {
 			t.Fatal(err)
 		}
-		r.manager.scrubPass(t.Context(), newThrottle(1<<30))
+		r.manager.scrubber.scrubPass(t.Context(), newThrottle(1<<30))
 		testwait.For(t, "the file to be replaced", func() bool { return testutil.ToFloat64(r.manager.metrics.mended) == 1 })
 		c.wantFile(t, r, set, wroteEarly)
 	})

@@ -68,4 +68,12 @@ func (m *Manager) buildParts() {
 		table: m.table, registry: m.registry, files: m.files,
 		moment: cfg.moment, logger: m.logger,
 	}
+	m.scrubber = &scrubber{
+		limits: cfg.Scrub, table: m.table, files: m.files,
+		logger: m.logger, metrics: m.metrics,
+	}
+	m.searcher = &searcher{
+		node: cfg.Node, client: cfg.Client, table: m.table,
+		now: cfg.Now, logger: m.logger,
+	}
 }

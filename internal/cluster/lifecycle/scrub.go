@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -28,72 +29,82 @@ type ScrubLimits struct {
 	Every time.Duration
 }
 
+// scrubber reads the files of all replicas in the background, to find damage early.
+type scrubber struct {
+	limits ScrubLimits
+	table  *table
+	files  *replicaFiles
+
+	logger  *slog.Logger
+	metrics *metrics
+}
+
 // scrub reads all files of samples, pass after pass, until the context ends.
-func (m *Manager) scrub(ctx context.Context) {
-	if m.cfg.Scrub.BytesPerSecond <= 0 {
+func (s *scrubber) scrub(ctx context.Context) {
+	if s.limits.BytesPerSecond <= 0 {
 		return
 	}
-	pace := newThrottle(m.cfg.Scrub.BytesPerSecond)
+	pace := newThrottle(s.limits.BytesPerSecond)
 	// After a start, the node has to open its replicas first.
-	pause := min(m.cfg.Scrub.Every, firstScrub)
+	pause := min(s.limits.Every, firstScrub)
 	for waiting.For(ctx, pause) == nil {
 		began := time.Now()
-		m.scrubPass(ctx, pace)
+		s.scrubPass(ctx, pace)
 		if ctx.Err() != nil {
 			return
 		}
-		m.metrics.scrubPasses.Inc()
-		m.logger.Debug("all files of samples were read and compared with their hashes", "took", time.Since(began))
-		pause = m.cfg.Scrub.Every - time.Since(began)
+		s.metrics.scrubPasses.Inc()
+		s.logger.Debug("all files of samples were read and compared with their hashes", "took", time.Since(began))
+		pause = s.limits.Every - time.Since(began)
 	}
 }
 
 // scrubPass reads the files of all replicas in random order. So a node that restarts
 // often still reaches all of them.
-func (m *Manager) scrubPass(ctx context.Context, pace *rate.Limiter) {
-	m.table.mu.Lock()
-	all := slices.Collect(maps.Values(m.table.replicas))
-	m.table.mu.Unlock()
+func (s *scrubber) scrubPass(ctx context.Context, pace *rate.Limiter) {
+	s.table.mu.Lock()
+	all := slices.Collect(maps.Values(s.table.replicas))
+	s.table.mu.Unlock()
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	wait := func(ctx context.Context, bytes int) error {
-		m.metrics.scrubbedBytes.Add(float64(bytes))
+		s.metrics.scrubbedBytes.Add(float64(bytes))
 		return pace.WaitN(ctx, bytes)
 	}
 	for i, r := range all {
-		m.table.mu.Lock()
+		s.table.mu.Lock()
 		sealed, shard := r.sealed, r.shard
 		known := r.damage.known() || r.remote // quorate archive verify reads those
-		m.table.mu.Unlock()
+		s.table.mu.Unlock()
 		if known {
 			continue
 		}
-		damage, err := m.files.scrubReplica(ctx, r, sealed, shard, wait)
+		damage, err := s.files.scrubReplica(ctx, r, sealed, shard, wait)
 		if damage == nil && err == nil && sealed != nil {
-			damage, err = m.scrubSummaries(ctx, r, sealed, wait)
+			damage, err = s.scrubSummaries(ctx, r, sealed, wait)
 		}
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			m.logger.Warn("files of a replica could not be read for a check", "set", r.set, "err", err)
-		case !m.table.stillOpen(r, sealed, shard):
+			s.logger.Warn("files of a replica could not be read for a check", "set", r.set, "err", err)
+		case !s.table.stillOpen(r, sealed, shard):
 			// What was read belongs to the past.
 		case damage != nil:
-			m.files.noteDamage(r, damage)
+			s.files.noteDamage(r, damage)
 		default:
-			m.files.noteChecked(r)
+			s.files.noteChecked(r)
 		}
-		m.metrics.scrubDone.Set(float64(i+1) / float64(len(all)))
+		s.metrics.scrubDone.Set(float64(i+1) / float64(len(all)))
 	}
 }
 
 // scrubSummaries computes the summaries of a sealed replica again. Wrong ones are no damage that
 // another node could mend, because all have the same file. Queries do without them.
-func (m *Manager) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, wait func(context.Context, int) error) (damage, err error) {
+func (s *scrubber) scrubSummaries(ctx context.Context, r *replica, sealed *tsdbshard.Sealed, wait func(context.Context, int) error) (damage, err error) {
 	switch err := sealed.ScrubSummaries(ctx, wait); {
 	case errors.Is(err, block.ErrWrongSummary):
-		m.metrics.damaged.Inc()
-		m.logger.Error("the summaries of a file differ from its samples; queries read the samples", "set", r.set, "replica", r.id, "err", err)
+		s.metrics.damaged.Inc()
+		s.logger.Error("the summaries of a file differ from its samples; queries read the samples", "set", r.set, "replica", r.id, "err", err)
 	case errors.Is(err, tsdbshard.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		return err, nil
 	case err != nil:

@@ -27,7 +27,7 @@ func TestAReadErrorDuringTheCheckOfSummariesIsNoWrongSummary(t *testing.T) {
 			{read: syscall.EMFILE, err: syscall.EMFILE},
 			{},
 		} {
-			damage, err := m.scrubSummaries(t.Context(), r, sealed, func(context.Context, int) error { return tc.read })
+			damage, err := m.scrubber.scrubSummaries(t.Context(), r, sealed, func(context.Context, int) error { return tc.read })
 			require.ErrorIs(t, damage, tc.damage)
 			require.ErrorIs(t, err, tc.err)
 		}

@@ -2,12 +2,15 @@ package lifecycle
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // searchEvery is how often due purges are looked up while the map does not change, and how long a
@@ -21,9 +24,19 @@ type search struct {
 	failed time.Time
 }
 
+// searcher looks for expired series in sealed replicas, so that only sets with some are purged.
+type searcher struct {
+	node   quorate.NodeID
+	client *metasvc.Client
+	table  *table
+
+	now    func() time.Time
+	logger *slog.Logger
+}
+
 // searchExpired searches the sealed replicas whose purge is due, until the context ends. Beats has the
 // answers. The metadata leader takes only those about the purge that is due by its own clock.
-func (m *Manager) searchExpired(ctx context.Context) {
+func (s *searcher) searchExpired(ctx context.Context) {
 	tick := waiting.NewTicker(reconcileEvery)
 	defer tick.Stop()
 	var version uint64
@@ -34,51 +47,51 @@ func (m *Manager) searchExpired(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		current, now := m.cfg.Client.Map(), m.cfg.Now()
+		current, now := s.client.Map(), s.now()
 		due := current.Version != version || now.Sub(complete).Abs() >= searchEvery
-		if due && !current.Cluster.OnHold() && m.searchAll(ctx) {
+		if due && !current.Cluster.OnHold() && s.searchAll(ctx) {
 			version, complete = current.Version, now
 		}
 	}
 }
 
 // searchAll reports false if a replica is not open yet.
-func (m *Manager) searchAll(ctx context.Context) (complete bool) {
-	due, digests := m.cfg.Client.DuePurges(m.cfg.Node), make(map[*wire.Purge]uint64)
+func (s *searcher) searchAll(ctx context.Context) (complete bool) {
+	due, digests := s.client.DuePurges(s.node), make(map[*wire.Purge]uint64)
 	complete = true
 	for _, set := range slices.Sorted(maps.Keys(due)) { // all members in one order, since a purge waits for each
 		purge := due[set]
 		if digests[purge] == 0 {
 			digests[purge] = purge.Digest()
 		}
-		complete = ctx.Err() == nil && m.searchSet(ctx, set, purge, digests[purge]) && complete
+		complete = ctx.Err() == nil && s.searchSet(ctx, set, purge, digests[purge]) && complete
 	}
 	return complete
 }
 
-func (m *Manager) searchSet(ctx context.Context, set setID, purge *wire.Purge, digest uint64) (open bool) {
-	m.table.mu.Lock()
-	r := m.table.replicas[set]
+func (s *searcher) searchSet(ctx context.Context, set setID, purge *wire.Purge, digest uint64) (open bool) {
+	s.table.mu.Lock()
+	r := s.table.replicas[set]
 	if r == nil || r.sealed == nil {
-		m.table.mu.Unlock()
+		s.table.mu.Unlock()
 		return false
 	}
 	sealed, last := r.sealed, r.search
-	m.table.mu.Unlock()
-	if last.digest == digest || m.cfg.Now().Sub(last.failed).Abs() < searchEvery {
+	s.table.mu.Unlock()
+	if last.digest == digest || s.now().Sub(last.failed).Abs() < searchEvery {
 		return true
 	}
 	found, err := sealed.HasExpired(ctx, purge)
-	m.table.mu.Lock()
-	defer m.table.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	switch {
 	case r.sealed != sealed || ctx.Err() != nil: // it has cooled or was dropped meanwhile
 		return false
 	case err == nil:
 		r.search = search{digest: digest, found: found}
 	default:
-		if r.search = (search{failed: m.cfg.Now()}); last.failed.IsZero() {
-			m.logger.Warn("searching a set for expired series failed; its purge waits", "set", set, "err", err)
+		if r.search = (search{failed: s.now()}); last.failed.IsZero() {
+			s.logger.Warn("searching a set for expired series failed; its purge waits", "set", set, "err", err)
 		}
 	}
 	return true

@@ -257,7 +257,7 @@ func TestSubstitutesServeRepairAndMoveASetBeforeTheyCanBeRecorded(t *testing.T) 
 
 		for _, r := range []*rig{newcomer, a} { // without a log, and with one
 			harmFile(t, u.path(r, u.served(t, r)))
-			r.manager.scrubPass(t.Context(), newThrottle(1<<30))
+			r.manager.scrubber.scrubPass(t.Context(), newThrottle(1<<30))
 			require.Len(t, r.manager.Damaged(), 1)
 			pass(t, 2*mostPause)
 			require.Empty(t, r.manager.Damaged())
