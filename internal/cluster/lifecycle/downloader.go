@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -25,9 +24,8 @@ import (
 const momentAside moment = "the damaged file is set aside"
 
 // downloader chooses the sources of a missing or damaged file, and puts a verified copy into the
-// replica's directory. The fetcher transfers the bytes. It does not change what a replica serves.
+// replica's directory. The fetcher transfers the bytes, and the switcher serves the copy.
 type downloader struct {
-	dataDir  string
 	lowSpace int64 // Config.Space.Low
 	client   *metasvc.Client
 	host     *raftset.Host
@@ -70,7 +68,7 @@ func (d *downloader) ensureFile(ctx context.Context, r *replica, file tsdbshard.
 
 // setAside renames a damaged canonical file, if it exists.
 func (d *downloader) setAside(r *replica, name string, reason error) error {
-	path := filepath.Join(setDir(d.dataDir, r.set, r.id), name)
+	path := d.files.path(r, name)
 	if there, err := exists(path); !there {
 		return err
 	}
@@ -154,7 +152,7 @@ func (d *downloader) fetchEqual(ctx context.Context, set *metasvc.ReplicaSet, r 
 
 // fetchSubstitute fetches the file that a node serves, and keeps it only if it is a substitute.
 func (d *downloader) fetchSubstitute(ctx context.Context, set *metasvc.ReplicaSet, r *replica, offered tsdbshard.FileInfo, node quorate.NodeID) (wire.SealedFile, error) {
-	path := filepath.Join(setDir(d.dataDir, r.set, r.id), offered.Name)
+	path := d.files.path(r, offered.Name)
 	own, err := exists(path)
 	if err == nil {
 		err = d.ensureFile(ctx, r, offered, []quorate.NodeID{node})

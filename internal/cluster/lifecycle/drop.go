@@ -67,7 +67,7 @@ func (rm *remover) discard(ctx context.Context, set *metasvc.ReplicaSet, r *repl
 	if err != nil {
 		return err
 	}
-	dir := setDir(rm.dataDir, r.set, r.id)
+	dir := rm.files.dir(r)
 	has, err := exists(dir)
 	if err != nil || !runs && !has {
 		return err
@@ -122,6 +122,19 @@ func (rm *remover) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 	rm.logger.Info("set is sealed and served from its file", "set", r.set, "replica", r.id, "range", set.Bounds.Range,
 		"series", set.Sealed.File.Series, "samples", set.Sealed.File.Samples, "bytes", set.Sealed.File.Bytes, "trash", entry)
 	return rm.moment(momentCleared)
+}
+
+// discardCold moves the file of a replica that is now read from the archive to the trash.
+func (rm *remover) discardCold(set *metasvc.ReplicaSet, r *replica) error {
+	entry, err := rm.trash.NewEntry(r.set, r.id)
+	if err != nil {
+		return err
+	}
+	if err := rm.moveBlocks(set, r, entry); err != nil {
+		return err
+	}
+	rm.logger.Info("set is cold and read from the archive", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "trash", entry)
+	return durable.SyncDir(filepath.Join(rm.dataDir, SetsDir))
 }
 
 // DiscardMetadata moves the files of a replica of the metadata group to the trash. The

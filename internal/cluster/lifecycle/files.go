@@ -35,7 +35,7 @@ type replicaFiles struct {
 
 func (rf *replicaFiles) shardConfig(r *replica) tsdbshard.Config {
 	cfg := rf.shards
-	cfg.Dir, cfg.Set, cfg.HasRoom = setDir(rf.dataDir, r.set, r.id), r.set, rf.space.Spares
+	cfg.Dir, cfg.Set, cfg.HasRoom = rf.dir(r), r.set, rf.space.Spares
 	cfg.Remote = func(f tsdbshard.FileInfo) durable.RemoteFile { return rf.remoteFile(r.set, f) }
 	cfg.Damaged = func(err error) { rf.noteDamage(r, err) }
 	return cfg
@@ -54,13 +54,19 @@ func (rf *replicaFiles) remoteFile(set setID, f tsdbshard.FileInfo) durable.Remo
 	return rf.archive.Open(set, f)
 }
 
+// dir returns the directory of a replica's blocks.
+func (rf *replicaFiles) dir(r *replica) string { return setDir(rf.dataDir, r.set, r.id) }
+
+// path returns the path of a file in a replica's directory.
+func (rf *replicaFiles) path(r *replica, name string) string { return filepath.Join(rf.dir(r), name) }
+
 func (rf *replicaFiles) canonicalPath(set *metasvc.ReplicaSet, r *replica) string {
-	return filepath.Join(setDir(rf.dataDir, r.set, r.id), tsdbshard.SealedFileName(set.Sealed.File))
+	return rf.path(r, tsdbshard.SealedFileName(set.Sealed.File))
 }
 
 // besideFile lists the other files in the directory of a sealed replica's file.
 func (rf *replicaFiles) besideFile(set *metasvc.ReplicaSet, r *replica) (names []string, err error) {
-	entries, err := os.ReadDir(setDir(rf.dataDir, r.set, r.id))
+	entries, err := os.ReadDir(rf.dir(r))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -94,7 +100,7 @@ func (rf *replicaFiles) absentBlocks(r *replica, shard *tsdbshard.Shard) (absent
 		return nil
 	}
 	for _, f := range shard.Files() {
-		if _, err := os.Stat(filepath.Join(setDir(rf.dataDir, r.set, r.id), f.Name)); errors.Is(err, fs.ErrNotExist) && isNamed(shard.Files(), f) {
+		if _, err := os.Stat(rf.path(r, f.Name)); errors.Is(err, fs.ErrNotExist) && isNamed(shard.Files(), f) {
 			absent = append(absent, f)
 		}
 	}

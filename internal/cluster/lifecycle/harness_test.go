@@ -180,7 +180,7 @@ func clientOf(t *testing.T, leader *directLeader, now func() time.Time) *metasvc
 // bareManager is a manager for what needs no rooms.
 func bareManager() *Manager {
 	m := &Manager{space: new(space.Meter), metrics: newMetrics(), logger: slog.New(slog.DiscardHandler), table: newTable()}
-	m.buildParts()
+	m.buildExecutors()
 	return m
 }
 

@@ -37,7 +37,7 @@ func (rm *remover) markIfOutvoted(r *replica) error {
 	if !outvoted {
 		return nil
 	}
-	dir := setDir(rm.dataDir, r.set, r.id)
+	dir := rm.files.dir(r)
 	if err := durable.MkdirAll(dir); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (rm *remover) moveBesideFile(set *metasvc.ReplicaSet, r *replica, entry str
 	if err != nil {
 		return err
 	}
-	dir, aside := setDir(rm.dataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir)
+	dir, aside := rm.files.dir(r), filepath.Join(entry, trash.BlocksDir)
 	if err := durable.MkdirAll(aside); err != nil {
 		return err
 	}
@@ -122,5 +122,5 @@ func (rm *remover) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string)
 			return err
 		}
 	}
-	return durable.Rename(setDir(rm.dataDir, r.set, r.id), filepath.Join(entry, trash.BlocksDir))
+	return durable.Rename(rm.files.dir(r), filepath.Join(entry, trash.BlocksDir))
 }

@@ -66,7 +66,6 @@ type Manager struct {
 	searcher *searcher
 	scrubber *scrubber
 	server   *server
-	fetcher  *fetcher
 	peers    *peers
 
 	// openers run quick tasks. workers run tasks that read all samples of a set.
@@ -122,7 +121,6 @@ func New(cfg Config) (*Manager, error) {
 	m.flusher = newFlusher(cfg.Flush, func() []flushTarget { return replicas.flushTargets(cfg.Metadata(), cfg.Flush.LogBytes, cfg.Now) }, cfg.Logger)
 	m.merger = &merger{table: m.table, logger: m.logger, failures: m.metrics.failures}
 	m.peers = &peers{self: cfg.Node, port: cfg.Peers}
-	m.fetcher = newFetcher(cfg, m.space, m.metrics)
 	m.server = &server{dataDir: cfg.DataDir, client: cfg.Client, table: m.table, throttle: newThrottle(cfg.FetchBytesPerSecond), sentBytes: m.metrics.sentBytes}
 	m.comparer = &comparer{every: cfg.CompareEvery, client: cfg.Client, table: m.table, peers: m.peers, wake: m.wake, logger: m.logger, metrics: m.metrics}
 	m.guard = &spaceGuard{
@@ -135,7 +133,9 @@ func New(cfg Config) (*Manager, error) {
 	}
 	m.guard.relief = m.relief
 	m.strays = &strays{dataDir: cfg.DataDir, node: cfg.Node, client: cfg.Client, served: cfg.Replicas, table: m.table, trash: m.trash, logger: m.logger}
-	m.buildParts()
+	m.buildExecutors()
+	m.scrubber = &scrubber{limits: cfg.Scrub, table: m.table, files: m.files, logger: m.logger, metrics: m.metrics}
+	m.searcher = &searcher{node: cfg.Node, client: cfg.Client, table: m.table, now: cfg.Now, logger: m.logger}
 	return m, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc"
@@ -33,7 +32,7 @@ func (s *sealer) rebuild(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 	substitute := err == nil && r.seal.checksum == set.Sealed.Checksum && r.seal.built.Hash != set.Sealed.File.Hash
 	if substitute && set.FileFormat() == block.PackedHistogramsFormat && !mayReplaceFiles(s.client.Map()) {
 		// The substitute cannot be recorded, and one of the format's first writers may have built the file.
-		if err = os.Remove(filepath.Join(setDir(s.dataDir, r.set, r.id), tsdbshard.SealedFileName(*r.seal.built))); err == nil {
+		if err = os.Remove(s.files.path(r, tsdbshard.SealedFileName(*r.seal.built))); err == nil {
 			err = build(true)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -14,9 +13,6 @@ import (
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/tsdbshard"
 )
-
-// A block that is missing on the disk is read from the archive (PROTOCOL 41). That is how a cold
-// set lives, and how a restored or damaged replica begins.
 
 // The points between the steps of cooling.
 const momentCooled moment = "the cold replica is read from the archive, and its file is still here"
@@ -91,15 +87,7 @@ func (s *switcher) cool(ctx context.Context, set *metasvc.ReplicaSet, r *replica
 	if err := s.moment(momentCooled); err != nil {
 		return err
 	}
-	entry, err := s.trash.NewEntry(r.set, r.id)
-	if err != nil {
-		return err
-	}
-	if err := s.remover.moveBlocks(set, r, entry); err != nil {
-		return err
-	}
-	s.logger.Info("set is cold and read from the archive", "set", r.set, "replica", r.id, "range", set.Bounds.Range, "trash", entry)
-	return durable.SyncDir(filepath.Join(s.dataDir, SetsDir))
+	return s.remover.discardCold(set, r)
 }
 
 // warm fetches the file of a sealed replica that is read from the archive, and is not cold.

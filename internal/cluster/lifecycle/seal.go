@@ -38,7 +38,6 @@ func reportOf(set *metasvc.ReplicaSet, replica quorate.ReplicaID) *metasvc.SealR
 // sealer computes the checksum of a replica's own samples, and builds the canonical file from them:
 // at the seal, and again if the file is lost (rebuild.go).
 type sealer struct {
-	dataDir    string
 	sealBytes  int64
 	sealMemory *semaphore.Weighted // of sealBytes
 	client     *metasvc.Client

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/space"
-	"github.com/quorate/quorate/internal/datadir/trash"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
@@ -35,12 +34,10 @@ var errNoFile = errors.New("the canonical file is not here")
 // a substitute (substitute.go), and between the disk and the archive (remote.go).
 type switcher struct {
 	node       quorate.NodeID
-	dataDir    string
 	client     *metasvc.Client
 	host       *raftset.Host
 	archive    Archive // nil if there is none
 	space      *space.Meter
-	trash      *trash.Trash
 	table      *table
 	registry   *registry
 	files      *replicaFiles

@@ -2,11 +2,12 @@ package lifecycle
 
 import "golang.org/x/sync/semaphore"
 
-// executors are the parts that run the tasks, and the two that they share. Each uses only those
-// above it, and none knows the Manager.
+// executors are the parts that run the tasks, and those that they share. Each uses only those above
+// it, and none knows the Manager.
 type executors struct {
 	registry   *registry
 	files      *replicaFiles
+	fetcher    *fetcher
 	downloader *downloader
 	sealer     *sealer
 	remover    *remover
@@ -17,41 +18,38 @@ type executors struct {
 	refounder  *refounder
 }
 
-// buildParts builds the executors, and the background jobs that use them.
-func (m *Manager) buildParts() {
+// buildExecutors gives each executor what it needs.
+func (m *Manager) buildExecutors() {
 	cfg := m.cfg
 	m.registry = &registry{Registry: cfg.Replicas, table: m.table}
 	m.files = &replicaFiles{
 		dataDir: cfg.DataDir, shards: m.shards, archive: cfg.Archive, space: m.space, table: m.table,
 		wake: m.wake, now: cfg.Now, logger: m.logger, metrics: m.metrics,
 	}
+	m.fetcher = newFetcher(cfg, m.space, m.metrics)
 	m.downloader = &downloader{
-		dataDir: cfg.DataDir, lowSpace: cfg.Space.Low, client: cfg.Client, host: cfg.Host, space: m.space, peers: m.peers,
-		fetcher: m.fetcher,
-		table:   m.table, files: m.files,
+		lowSpace: cfg.Space.Low, client: cfg.Client, host: cfg.Host, space: m.space, peers: m.peers,
+		fetcher: m.fetcher, table: m.table, files: m.files,
 		now: cfg.Now, moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 	m.sealer = &sealer{
-		dataDir: cfg.DataDir, sealBytes: cfg.SealBytes, sealMemory: semaphore.NewWeighted(cfg.SealBytes), client: cfg.Client,
-		host: cfg.Host, space: m.space,
-		table: m.table, files: m.files,
+		sealBytes: cfg.SealBytes, sealMemory: semaphore.NewWeighted(cfg.SealBytes),
+		client: cfg.Client, host: cfg.Host, space: m.space, table: m.table, files: m.files,
 		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 	m.remover = &remover{
-		dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, trash: m.trash, table: m.table, registry: m.registry,
-		files:  m.files,
+		dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, trash: m.trash,
+		table: m.table, registry: m.registry, files: m.files,
 		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 	m.switcher = &switcher{
-		node: cfg.Node, dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, space: m.space,
-		trash: m.trash,
+		node: cfg.Node, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, space: m.space,
 		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader, sealer: m.sealer, remover: m.remover,
 		now: cfg.Now, moment: cfg.moment, logger: m.logger,
 	}
 	m.opener = &opener{
 		capacity: cfg.Capacity, series: cfg.Series, client: cfg.Client, host: cfg.Host, space: m.space, peers: m.peers,
-		fetcher: m.fetcher, guard: m.guard,
-		table: m.table, registry: m.registry, files: m.files, downloader: m.downloader,
+		fetcher: m.fetcher, guard: m.guard, table: m.table, registry: m.registry, files: m.files, downloader: m.downloader,
 		moment: cfg.moment, logger: m.logger, metrics: m.metrics,
 	}
 	m.repairer = &repairer{
@@ -67,13 +65,5 @@ func (m *Manager) buildParts() {
 		node: cfg.Node, dataDir: cfg.DataDir, client: cfg.Client, host: cfg.Host, archive: cfg.Archive, space: m.space,
 		table: m.table, registry: m.registry, files: m.files,
 		moment: cfg.moment, logger: m.logger,
-	}
-	m.scrubber = &scrubber{
-		limits: cfg.Scrub, table: m.table, files: m.files,
-		logger: m.logger, metrics: m.metrics,
-	}
-	m.searcher = &searcher{
-		node: cfg.Node, client: cfg.Client, table: m.table,
-		now: cfg.Now, logger: m.logger,
 	}
 }
