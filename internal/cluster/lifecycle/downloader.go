@@ -106,7 +106,10 @@ func (d *downloader) hasSources(set *metasvc.ReplicaSet) bool {
 // could build it. That is less work, and all nodes then serve the file that the leader
 // has verified.
 func (d *downloader) wantsFetch(set *metasvc.ReplicaSet, r *replica) bool {
-	others := d.hasSources(set) || r.group == nil && d.files.hasArchive(set.ID) // a lost object may have been put back
+	others := d.hasSources(set)
+	if !others && r.group == nil {
+		others = d.files.hasArchive(set.ID) // a lost object may have been put back
+	}
 	d.table.mu.Lock()
 	defer d.table.mu.Unlock()
 	r.lacksFile = others && !r.fetchFailed

@@ -118,7 +118,8 @@ func (rf *replicaFiles) verify(ctx context.Context, set *metasvc.ReplicaSet, r *
 	if _, err := os.Stat(rf.canonicalPath(set, r)); err != nil {
 		return err
 	}
-	if r.seal.built != nil && r.seal.built.Hash == set.Sealed.File.Hash || r.received == set.Sealed.File.Hash {
+	built := r.seal.built != nil && r.seal.built.Hash == set.Sealed.File.Hash
+	if built || r.received == set.Sealed.File.Hash {
 		return nil
 	}
 	return tsdbshard.VerifySealed(ctx, rf.shardConfig(r), set.Sealed.File)

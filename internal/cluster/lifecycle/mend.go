@@ -153,9 +153,11 @@ func (rp *repairer) quarantine(ctx context.Context, r *replica, damage error) er
 // restoreOpen is restoreBlocks for a replica that runs. It closes the replica if it has mended it,
 // because the shard still has the damaged files open.
 func (rp *repairer) restoreOpen(ctx context.Context, r *replica, damage error) (mended bool, err error) {
-	if mended, err = rp.downloader.restoreBlocks(ctx, r, r.shard.Files()); isLost(err) {
+	mended, err = rp.downloader.restoreBlocks(ctx, r, r.shard.Files())
+	if isLost(err) {
 		return false, nil
-	} else if !mended {
+	}
+	if !mended {
 		return false, err
 	}
 	group := r.group

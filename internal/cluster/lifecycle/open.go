@@ -52,7 +52,8 @@ func (op *opener) open(ctx context.Context, set *metasvc.ReplicaSet, r *replica)
 		return errors.Join(errNotYet, err)
 	}
 	if err != nil {
-		if err = op.downloader.restoreClosed(ctx, r, err); ctx.Err() == nil {
+		err = op.downloader.restoreClosed(ctx, r, err)
+		if ctx.Err() == nil {
 			op.table.mu.Lock()
 			r.retry.openFailed(err)
 			op.table.mu.Unlock()

@@ -26,7 +26,8 @@ func (reg *registry) serveSealed(r *replica, sealed *tsdbshard.Sealed, leftover 
 	r.group, r.shard, r.sealed, r.file = nil, nil, sealed, sealed.File().Hash
 	r.retry.recovered()
 	r.leftover, r.lacksFile, r.fetchFailed = leftover, false, false
-	if r.remote = sealed.IsRemote(); r.remote {
+	r.remote = sealed.IsRemote()
+	if r.remote {
 		r.checked, r.received = time.Time{}, [32]byte{}
 	}
 	return group

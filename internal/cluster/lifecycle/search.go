@@ -90,7 +90,8 @@ func (s *searcher) searchSet(ctx context.Context, set setID, purge *wire.Purge, 
 	case err == nil:
 		r.search = search{digest: digest, found: found}
 	default:
-		if r.search = (search{failed: s.now()}); last.failed.IsZero() {
+		r.search = search{failed: s.now()}
+		if last.failed.IsZero() {
 			s.logger.Warn("searching a set for expired series failed; its purge waits", "set", set, "err", err)
 		}
 	}

@@ -75,7 +75,10 @@ func (s *switcher) recordSubstitute(ctx context.Context, set *metasvc.ReplicaSet
 	if err != nil {
 		return err
 	}
-	if !mayReplaceFiles(s.client.Map()) || set.InArchive() || !logged && s.now().Sub(r.missed.since) < recordAfter {
+	if !mayReplaceFiles(s.client.Map()) || set.InArchive() {
+		return errUnrecorded
+	}
+	if !logged && s.now().Sub(r.missed.since) < recordAfter {
 		return errUnrecorded
 	}
 	// The logs are given up for this file, and it may have waited for days.
