@@ -16,7 +16,9 @@ func (m *Manager) dueOfGivenUpLocked(current *metasvc.Map, now time.Time) (due [
 		if r.id != id || r.busy {
 			continue
 		}
-		if what := m.nextLocked(current, set, r, now); what != workNone {
+		s := m.stateLocked(current, set, r, now)
+		s.givenUp = true
+		if what := nextWork(set, &s); what != workNone {
 			if t := m.newTask(what, set, r); t.harmless() || !current.Loaded() {
 				due = append(due, t)
 			}
@@ -25,13 +27,8 @@ func (m *Manager) dueOfGivenUpLocked(current *metasvc.Map, now time.Time) (due [
 	return due
 }
 
-// isGivenUp reports whether a replica's join was given up, and its set has yet to remove it.
-func isGivenUp(set *metasvc.ReplicaSet, r *replica) bool {
-	change, ok := set.Changing()
-	return ok && change.Remove == r.id && !set.HasMember(r.id)
-}
-
-// givenUpWork is nextWork for such a replica. If it leads, it hands over, even if it is damaged.
+// givenUpWork is nextWork for a replica whose join was given up. If it leads, it hands over, even if
+// it is damaged.
 func givenUpWork(set *metasvc.ReplicaSet, s *replicaState) work {
 	switch {
 	case s.serves == servesStoppedLog:

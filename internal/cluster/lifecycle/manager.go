@@ -248,7 +248,8 @@ func (m *Manager) dueLocked(current *metasvc.Map, now time.Time) []task {
 		if r.busy {
 			continue
 		}
-		if what := m.nextLocked(current, set, r, now); what != workNone {
+		s := m.stateLocked(current, set, r, now)
+		if what := nextWork(set, &s); what != workNone {
 			if t := m.newTask(what, set, r); t.harmless() || !current.Loaded() {
 				due = append(due, t)
 			}
@@ -272,11 +273,10 @@ func (m *Manager) replicaLocked(set setID, id replicaID) *replica {
 	return r
 }
 
-// nextLocked copies the state of a replica that is not busy, and lets nextWork decide. It runs for
-// thousands of sealed replicas each second, so it looks up only what can matter for the set.
-func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *replica, now time.Time) work {
-	var s replicaState
-	s.id, s.joins, s.givenUp = r.id, joins(set, r), isGivenUp(set, r)
+// stateLocked copies the state of a replica that is not busy, for nextWork. It runs for thousands of
+// sealed replicas each second, so it looks up only what can matter for the set.
+func (m *Manager) stateLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *replica, now time.Time) (s replicaState) {
+	s.id, s.joins = r.id, joins(set, r)
 	s.paused, s.unopenable = !r.retry.due(now), r.retry.permanent
 	s.file.leftover, s.file.remote = r.leftover, r.remote
 	s.file.lacksFile, s.file.fetchFailed = r.lacksFile, r.fetchFailed
@@ -306,7 +306,7 @@ func (m *Manager) nextLocked(current *metasvc.Map, set *metasvc.ReplicaSet, r *r
 	if set.State == metasvc.ReplicaSetDropping && !r.dropped {
 		s.drop.needed, s.drop.awaited = m.neededLocked(current, set)
 	}
-	return nextWork(set, &s)
+	return s
 }
 
 // neededLocked reports whether a set that is to be dropped is still needed as a base.

@@ -270,7 +270,8 @@ func TestProtocol4ALeaderCarriesOutNoIntentOlderThanOneItHasSeen(t *testing.T) {
 			{7, metasvc.IntentMembers, true},
 		} {
 			set.Intent = &metasvc.Intent{ID: step.intent, Kind: step.kind}
-			if due := m.nextLocked(m.cfg.Client.Map(), &set, own, time.Now()) != workNone; due != step.due {
+			state := m.stateLocked(m.cfg.Client.Map(), &set, own, time.Now())
+			if due := nextWork(&set, &state) != workNone; due != step.due {
 				t.Errorf("intent %d of kind %v is to be carried out: %v, want %v", step.intent, step.kind, due, step.due)
 			}
 		}

@@ -13,7 +13,8 @@ import (
 type replicaState struct {
 	id     quorate.ReplicaID
 	serves serving
-	// joins means that the replica is about to become a member of its set. givenUp means that it no longer is.
+	// joins means that the replica is about to become a member of its set. givenUp means that it no longer is:
+	// Map.GivenUpOn lists it.
 	joins, givenUp bool
 	// leads means that the replica leads its set; it is set only if the set has an intent.
 	// handoverDue means that it should pass its leadership to another member.
