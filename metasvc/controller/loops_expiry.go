@@ -124,21 +124,9 @@ func planExpiry(v view) (marks []Action, rewrite []*clusterstate.ReplicaSet) {
 	return marks, rewrite
 }
 
-// mayPurge reports whether a majority of a set's members is there, and each of them can read the file
-// and has room for another. Nothing can cancel a seal, so only those begin that should succeed.
+// mayPurge reports whether a sealed set may get the overlay for a purge now.
 func (v view) mayPurge(set *clusterstate.ReplicaSet, d *duePurge) bool {
-	ready := 0
-	for _, m := range set.Members {
-		switch beat, _ := v.beatOf(m.Node); {
-		case v.absent(m.Node):
-		case !slices.Contains(d.found, m.Replica), beat.Space >= SpaceFull, beat.Free > 0 && beat.Free < 2*set.Sealed.File.Bytes,
-			set.Cold && beat.Space > SpaceAmple: // it would not fetch the file
-			return false
-		default:
-			ready++
-		}
-	}
-	return ready > len(set.Members)/2 && set.Intent == nil && set.Generation < clusterstate.MaxGeneration
+	return set.Intent == nil && set.Generation < clusterstate.MaxGeneration && v.seal(set).CanPurge(set, d.found)
 }
 
 // awaitsPurge reports whether a set should stay on the nodes, because its purge would fetch it again.

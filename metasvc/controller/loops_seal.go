@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -120,25 +121,8 @@ func (v view) awaitsDeletions(set *clusterstate.ReplicaSet) bool {
 	return set.Base != 0 && slices.ContainsFunc(v.state.DeletionsOf(set.Base), func(d *clusterstate.DeletionRecord) bool { return d.Pending })
 }
 
-// awaitsMembers reports whether too few members are known to be able to seal a set. Such a seal must
-// not begin: it cannot be cancelled, and would keep the replicas from moving to other nodes.
-//
-// An overlay waits for every full node. Its seal would take a readable day from that node, and a
-// purge would do so with all days.
-func (v view) awaitsMembers(set *clusterstate.ReplicaSet) bool {
-	able := 0
-	for _, m := range set.Members {
-		beat, heard := v.beatOf(m.Node)
-		if set.Base != 0 && beat.Space >= SpaceFull && !v.absent(m.Node) {
-			return true
-		}
-		// A new leader first hears how much space the nodes have, unless they need send no heartbeats.
-		if (heard || !v.nodesDeclare) && v.mayReport(set, m) {
-			able++
-		}
-	}
-	return able <= len(set.Members)/2
-}
+// awaitsMembers reports whether too few members are known to be able to seal a set.
+func (v view) awaitsMembers(set *clusterstate.ReplicaSet) bool { return !v.seal(set).CanBegin() }
 
 // moves reports whether a set still needs the bounds of its cut bucket, or is not
 // on the nodes of its base.
@@ -213,29 +197,30 @@ func agreed(s *clusterstate.ReplicaSet) bool {
 	})
 }
 
-// live returns the members of a set, in rising order, whose reports a verdict waits for. The others
-// fetch the sealed file later (PROTOCOL 14).
-func (v view) live(set *clusterstate.ReplicaSet) (list []quorate.ReplicaID) {
-	for _, m := range set.Members {
-		if v.mayReport(set, m) {
-			list = append(list, m.Replica)
+// live returns the members of a set, in rising order, whose reports a verdict waits for.
+func (v view) live(set *clusterstate.ReplicaSet) []quorate.ReplicaID { return v.seal(set).Awaited() }
+
+// seal returns what the heartbeats say about the members that would seal a set.
+func (v view) seal(set *clusterstate.ReplicaSet) health.Seal {
+	return health.SealOf(set, func(m clusterstate.Member) health.SealMember {
+		beat, heard := v.beatOf(m.Node)
+		return health.SealMember{
+			Absent:  v.absent(m.Node),
+			Unheard: !heard && v.nodesDeclare, // otherwise, nodes need send no heartbeats
+			Broken:  v.sick[m] != "" || v.hasBrokenBase(set, m.Node),
+			Low:     beat.Space >= SpaceLow, Full: beat.Space >= SpaceFull, Free: beat.Free,
 		}
-	}
-	slices.Sort(list)
-	return list
+	})
 }
 
-// mayReport reports whether a member may still report a seal. Its node sent a heartbeat within
-// absentAfter, or this leader is too new to know (PROTOCOL 17). Its disk is not full, and neither its
-// replica nor that of the set's base is broken.
-func (v view) mayReport(set *clusterstate.ReplicaSet, m clusterstate.Member) bool {
-	if base := v.state.Sets[set.Base]; base != nil {
-		if below, _ := base.MemberOn(m.Node); v.sick[below] != "" {
-			return false
-		}
+// hasBrokenBase reports whether a set is an overlay, and a node's replica of its base is broken.
+func (v view) hasBrokenBase(set *clusterstate.ReplicaSet, node quorate.NodeID) bool {
+	base := v.state.Sets[set.Base]
+	if base == nil {
+		return false
 	}
-	beat, _ := v.beatOf(m.Node)
-	return !v.absent(m.Node) && beat.Space < SpaceFull && v.sick[m] == ""
+	below, _ := base.MemberOn(node)
+	return v.sick[below] != ""
 }
 
 // quietSets notes since when each set has made no progress, by this leader's clock,

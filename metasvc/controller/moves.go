@@ -25,7 +25,7 @@ func (v view) placement() *placement.Cluster {
 	if *v.cluster == nil {
 		*v.cluster = placement.New(placement.Input{
 			State: v.state, Now: v.now, Reports: v.reports(), History: v.history, Health: v.health, Broken: v.sick, ReplaceAfter: v.replaceAfter,
-			Intact: sync.OnceValue(v.intactReplicas),
+			Seal: v.seal, Intact: sync.OnceValue(v.intactReplicas),
 		})
 	}
 	return *v.cluster

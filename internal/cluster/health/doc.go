@@ -19,4 +19,15 @@
 // replica shows once it is quarantined. Only a set's leader knows which replicas are behind. A recovery
 // counts silent nodes as voters, since the operator has named all that will not return. An operator's repair
 // needs only a quorum and one good copy, because it is the last resort before a recovery.
+//
+// # Seals
+//
+// A [Seal] answers whether a set's members can seal it. Each question needs a majority of them:
+//
+//	question     asked                      a full member       a broken member    an unheard member
+//	CanBegin     before a seal              does not count (*)  does not count     does not count
+//	CanPurge     before a purge's overlay   holds it up         holds it up        holds it up
+//	LacksSpace   during a seal, for moves   does not count      counts             counts
+//
+// (*) It holds up the seal of an overlay. An absent member never counts, and holds up nothing.
 package health

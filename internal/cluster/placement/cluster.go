@@ -67,6 +67,8 @@ type Input struct {
 	ReplaceAfter time.Duration
 	// Health returns the condition of a set's members.
 	Health func(*clusterstate.ReplicaSet) health.Set
+	// Seal returns what a set's members could contribute to its seal.
+	Seal func(*clusterstate.ReplicaSet) health.Seal
 	// Broken says what is wrong with the replicas that their nodes have given up.
 	Broken map[clusterstate.Member]string
 	// Intact returns the replicas that their nodes have open, without known damage. Health takes a replica

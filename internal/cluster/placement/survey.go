@@ -302,10 +302,5 @@ func (c *Cluster) blocker(m Move) (string, Shortage) {
 // no majority is left to finish it.
 func (c *Cluster) sealLacksSpace(set *clusterstate.ReplicaSet) bool {
 	set = cmp.Or(c.in.State.Sets[c.in.State.Buckets[set.Bucket].OverlayIDs[set.Shard]], set)
-	if set.Sealing() == nil {
-		return false
-	}
-	present := filter(c.appendNodes(nil, set.Members), func(n *node) bool { return !n.Absent })
-	withSpace := count(present, func(n *node) bool { return n.Space < Full })
-	return withSpace < len(present) && withSpace <= len(set.Members)/2
+	return set.Sealing() != nil && c.in.Seal(set).LacksSpace()
 }
