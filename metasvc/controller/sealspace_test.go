@@ -109,7 +109,7 @@ func TestSealsPurgesAndMovesJudgeTheSameMembers(t *testing.T) {
 		"one is full":             {sealFaults{space: map[string]Space{"n3": SpaceFull}}, sealAnswers{seal: true}},
 		"two are full":            {sealFaults{space: map[string]Space{"n2": SpaceFull, "n3": SpaceExhausted}}, sealAnswers{lacksSpace: true}},
 		"one full, one silent":    {sealFaults{silent: n2, space: map[string]Space{"n3": SpaceFull}}, sealAnswers{lacksSpace: true}},
-		"one full, one broken":    {sealFaults{broken: n2, space: map[string]Space{"n3": SpaceFull}}, sealAnswers{}},
+		"one full, one broken":    {sealFaults{broken: n2, space: map[string]Space{"n3": SpaceFull}}, sealAnswers{lacksSpace: true}},
 		"one is low":              {sealFaults{space: map[string]Space{"n3": SpaceLow}}, sealAnswers{seal: true, overlay: true, purge: true}},
 		"one is low, and cold":    {sealFaults{space: map[string]Space{"n3": SpaceLow}, cold: true}, sealAnswers{seal: true, overlay: true}},
 		"the file fits twice":     {sealFaults{free: map[string]uint64{"n3": 2 * gib}}, sealAnswers{seal: true, overlay: true, purge: true}},

@@ -27,7 +27,7 @@
 //	question     asked                      a full member       a broken member    an unheard member
 //	CanBegin     before a seal              does not count (*)  does not count     does not count
 //	CanPurge     before a purge's overlay   holds it up         holds it up        holds it up
-//	LacksSpace   during a seal, for moves   does not count      counts             counts
+//	LacksSpace   during a seal, for moves   does not count      does not count     counts
 //
 // (*) It holds up the seal of an overlay. An absent member never counts, and holds up nothing.
 package health

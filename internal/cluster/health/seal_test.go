@@ -46,7 +46,7 @@ func TestEveryQuestionAboutTheSameSeals(t *testing.T) {
 		"two are full":            {members{able, full, full}, answers{lacksSpace: true, awaited: 1}},
 		"one full, one absent":    {members{able, full, absent}, answers{lacksSpace: true, awaited: 1}},
 		"one full, one unheard":   {members{able, full, unheard}, answers{awaited: 2}},
-		"one full, one broken":    {members{able, full, broken}, answers{awaited: 1}},
+		"one full, one broken":    {members{able, full, broken}, answers{lacksSpace: true, awaited: 1}},
 		"half is no majority":     {members{able, able, full, full}, answers{lacksSpace: true, awaited: 2}},
 		"five with two full":      {members{able, able, able, full, full}, answers{begin: true, awaited: 3}},
 		"the only member is full": {members{full}, answers{lacksSpace: true}},
