@@ -20,9 +20,9 @@
 // A replica has at most one task at a time. A sealed set needs neither a goroutine
 // nor a timer.
 //
-// The Manager has that loop and its tasks. Its parts do the rest: flusher, merger, fetcher, server,
-// comparer, spaceGuard and strays. None of them knows the Manager; they find the replicas
-// in the table.
+// The Manager has that loop, and answers questions about the replicas. Executors run the tasks, and
+// other parts work in the background. None of them knows the Manager; they find the replicas in the
+// table. DESIGN.md draws a replica's states, and says which type has which job.
 //
 // # Invariants
 //

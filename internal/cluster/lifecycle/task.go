@@ -9,36 +9,107 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// work is a kind of task.
+// work is a kind of task. nextWork chooses it, and DESIGN.md draws the states between the kinds.
+// Logs show the text.
 type work string
 
+// workNone means that nothing is due.
+const workNone work = ""
+
+// The work that starts a replica on its log.
 const (
-	workNone         work = ""
-	workOpen         work = "open"
-	workReopen       work = "reopen"
-	workOpenGivenUp  work = "open given up"
-	workSeal         work = "seal"
-	workSwap         work = "swap"
-	workClear        work = "clear"
-	workOpenSealed   work = "open sealed"
-	workRebuild      work = "rebuild"
-	workUnify        work = "unify"
-	workDrop         work = "drop"
-	workJoin         work = "join"
-	workFetch        work = "fetch"
-	workJoined       work = "report joined"
-	workJoinCold     work = "join cold"
-	workLeave        work = "leave"
-	workMembers      work = "change members"
-	workBounds       work = "change bounds"
-	workHandOver     work = "hand over"
-	workMend         work = "mend"
+	// workOpen is due when a member of an unsealed set does not run. If the set is new, the replica
+	// is formed first. Afterwards, it serves its log.
+	workOpen work = "open"
+	// workJoin is workOpen for a new member of such a set. It first copies a member's manifest and files.
+	workJoin work = "join"
+	// workOpenGivenUp is workOpen for a replica whose join was given up. The set may need its vote to
+	// remove it. Nothing is created: a replica without a log has never voted.
+	workOpenGivenUp work = "open given up"
+	// workReopen is due when a replica's log has stopped by itself. It closes the replica and opens it
+	// again, unless it has stopped twice within healthyAfter.
+	workReopen work = "reopen"
+	// workDownload is due when a replica on its log reads blocks from the archive, as after a restore.
+	// Afterwards, they are on the disk.
+	workDownload work = "download"
+)
+
+// The work of a set's leader.
+const (
+	// workMembers is due when the map intends a change of members. It takes the next steps: add a
+	// learner, make it a voter, remove the old member, confirm.
+	workMembers work = "change members"
+	// workBounds is due when the map intends other bounds, as after a cut. It writes them to the log.
+	workBounds work = "change bounds"
+	// workHandOver is due when the set has no intent, and its preferred member has been able to lead
+	// for preferAfter. It transfers the leadership.
+	workHandOver work = "hand over"
+)
+
+// The work that leads from the log to the sealed file (PROTOCOL 14).
+const (
+	// workSeal is due when the map intends the seal, and lacks this replica's report or the leader's
+	// file. It reports the checksum of the replica's samples. The replica still serves its log.
+	workSeal work = "seal"
+	// workSwap is due when the map has the set as sealed, but this replica still runs on its log.
+	// Afterwards, the replica serves the sealed file. If that is not here, it asks for workFetch first.
+	workSwap work = "swap"
+	// workOpenSealed is due when a replica of a sealed set serves nothing, as after a start. Afterwards,
+	// it serves the file on the disk or in the archive. If there is none, it asks for workFetch first.
+	workOpenSealed work = "open sealed"
+	// workFetch is due when one of those two has not found the file, and another node or the archive
+	// may have it. It only puts the file on the disk. The task that asked for it then runs again.
+	workFetch work = "fetch"
+	// workRebuild is workOpenSealed after a failed fetch. It may have to build the file from the
+	// replica's own log, so it runs in the lane of workers.
+	workRebuild work = "rebuild"
+	// workUnify is due when a replica serves a substitute. Afterwards, it serves the recorded file, or
+	// the map records the substitute.
+	workUnify work = "unify"
+	// workClear is due when a replica serves the recorded file, and still has its log or other files,
+	// as after a crash during a swap. It moves them to the trash.
+	workClear work = "clear"
+	// workJoined is due when a new member of a sealed set serves the file from its disk. It reports
+	// that, which makes the replica a member.
+	workJoined work = "report joined"
+)
+
+// The work that moves a sealed file between the disk and the archive (PROTOCOL 41).
+const (
+	// workCool is due when the map has a set as cold, and its file is still on the disk. It reads the
+	// archive's copy, serves that, and moves the local one to the trash.
+	workCool work = "cool"
+	// workWarm is due when a replica reads the archive although its set is not cold. Afterwards, it
+	// serves a copy on the disk.
+	workWarm work = "warm"
+	// workJoinCold is workJoined for a new member that reads the archive. If the member that it replaces
+	// still has the file, it takes that over first.
+	workJoinCold work = "join cold"
+)
+
+// The work that follows damage or loss.
+const (
+	// workMend is due when damage was found in a replica. A sealed one gets its file again. One on its
+	// log is quarantined, so that it is replaced. The only copy stays as it is.
+	workMend work = "mend"
+	// workCheckArchive is due from time to time while the archive's file of a replica is lost. It ends
+	// the damage if the file is back.
 	workCheckArchive work = "check archive"
-	workGiveWay      work = "give way"
-	workRefound      work = "refound"
-	workCool         work = "cool"
-	workWarm         work = "warm"
-	workDownload     work = "download"
+	// workGiveWay is due when this node must refound a set, and has an old replica of it. It stops that
+	// one, and leaves its files (PROTOCOL 36).
+	workGiveWay work = "give way"
+	// workRefound follows. It creates the set's only replica, from the old one's files, from the
+	// archive or empty. workOpen starts it when the map has confirmed it and the old one has left.
+	workRefound work = "refound"
+)
+
+// The work that ends a replica (PROTOCOL 16). Both stop it, move its files to the trash or keep them
+// for salvage, and report that.
+const (
+	// workDrop is due when the map has a set as dropped, and no overlay here needs it as its base.
+	workDrop work = "drop"
+	// workLeave is due when a replica was removed from a set that goes on.
+	workLeave work = "leave"
 )
 
 // task is one task for one replica.
