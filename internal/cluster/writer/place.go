@@ -95,9 +95,9 @@ func (q *request) placeRow(r row) *part {
 	return p
 }
 
-// placeScraped places a float as placeRow would, if that needs no decision: its series has a ref,
+// placeKnown places a float as placeRow would, if that needs no decision: its series has a ref,
 // and its batch was begun and has room. Otherwise it changes nothing and returns false.
-func (q *request) placeScraped(series int32, at uint32) bool {
+func (q *request) placeKnown(series int32, at uint32) bool {
 	b, t := q.current, q.in.Timestamps[at]
 	if b == nil || !b.valid.Contains(t) || b.expiring != nil {
 		return false

@@ -80,7 +80,7 @@ func (q *request) placeTurn() {
 			t.floats, t.histograms, t.exemplars = s.FloatEnd, s.HistogramEnd, s.ExemplarEnd
 			continue
 		}
-		if t.floats+1 == s.FloatEnd && !t.full() && q.placeScraped(i, t.floats) {
+		if t.floats+1 == s.FloatEnd && !t.full() && q.placeKnown(i, t.floats) {
 			t.floats++
 			t.bytes += turnRowBytes
 		}
