@@ -176,7 +176,7 @@ func openReply(message []byte) (*response, error) {
 	return m, nil
 }
 
-// decode is openReply for a caller that has the memory.
+// decode is openReply without its allocation. r must be zero, because absent fields stay as they are.
 func (r *response) decode(message []byte) error {
 	body, err := openMessage(message)
 	if err != nil {

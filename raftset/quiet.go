@@ -67,7 +67,7 @@ func (p *pace) noteHeartbeat(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.heard = now
-	if !p.bypassed {
+	if !p.bypassed { // otherwise, setLocked has kept the timer off
 		p.bypassed = true
 		p.setLocked(never)
 	}

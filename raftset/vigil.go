@@ -69,7 +69,8 @@ func (g *Group) missLeader(now time.Time) (again time.Duration) {
 	}
 	silence := now.Sub(g.leaderHeard())
 	if silence < timeout/2 {
-		return timeout - silence + 1 // nobody's turn comes earlier
+		// The leader is well, so the turns are not worked out. The first would come after a timeout.
+		return timeout - silence + 1
 	}
 	turn, votes := g.turnToRun()
 	if !votes && g.leader().Replica == 0 {
