@@ -61,7 +61,7 @@ linters:
             - pkg: github.com/VictoriaMetrics/fastcache
               desc: it caches encoded tenant records; hot paths have tables of their own
         flags:
-          files: ["!**/cmd/**", "!**/benchmarks/loadgen/**", "!**/benchmarks/querytimes/**", "!**/benchmarks/scenarios/**", "!**/testwait/**", "!$test"]
+          files: ["!**/cmd/**", "!**/benchmarks/loadgen/**", "!**/benchmarks/querytimes/**", "!**/benchmarks/scenarios/**", "!**/testing/prove/**", "!**/testwait/**", "!$test"]
           deny:
             - pkg: flag$
               desc: flags are parsed in cmd; take a Config
@@ -187,7 +187,7 @@ linters:
       - linters: [contextcheck]
         text: Close
       # main is where the process begins and ends.
-      - path: (^|/)(cmd/quorate|benchmarks/loadgen|benchmarks/querytimes|benchmarks/scenarios|tools/manual)/main\.go$
+      - path: (^|/)(cmd/quorate|benchmarks/loadgen|benchmarks/querytimes|benchmarks/scenarios|internal/testing/prove|tools/manual)/main\.go$
         linters: [forbidigo]
         text: os\.Exit|context\.Background|fmt\.Print
 

@@ -6,7 +6,7 @@ BIN      ?= bin
 FUZZTIME ?= 6s
 DURATION ?= 0s
 
-.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog outage growth upgrade moving bench compare prometheus ci soak clean
+.PHONY: help build console test-console release packages test-packages govulncheck manifests test-kubernetes run test race lint fuzz e2e faults mutants ha-pair backlog outage growth upgrade moving arm64 bench compare prometheus ci soak prove clean
 
 help: ## print this
 	@echo 'usage: make TARGET'
@@ -89,6 +89,9 @@ upgrade: ## a cluster of the last release is upgraded under load; needs the git 
 moving: ## buckets of the real Thanos and Cortex are imported and compared; five minutes once both are built
 	cd e2e && $(GO) test -tags=moving -count=1 -timeout=0 -v -run='^TestABucketOf(Thanos|Cortex)Moves' .
 
+arm64: ## an arm64 node under qemu and two amd64 nodes agree on checksums and seal a day; needs qemu-user
+	cd e2e && $(GO) test -tags=arm64emu -count=1 -timeout=0 -v -run=^TestAnArm64Node .
+
 bench: ## the load W1: 100k series x 100 rounds against a server built here
 	benchmarks/run-w1.sh
 
@@ -104,6 +107,10 @@ ci: ## everything that CI runs; needs root
 
 soak: ## the long form of everything that CI runs, with a fresh seed, for hours; STAGES=race runs less
 	QUORATE_SOAK=1 .ci/run $(STAGES)
+
+prove: ## prove a release: CI and every long suite, resumed where it stopped; needs root; OPTIONS=--help
+	$(GO) build -o $(BIN)/ ./internal/testing/prove
+	exec $(BIN)/prove $(OPTIONS)
 
 clean: ## remove BIN (never data)
 	rm -rf $(BIN)
