@@ -96,12 +96,16 @@ func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *
 	return o
 }
 
-// haveCollision reports whether a series other than target_info has two samples at one time.
+// haveCollision reports whether a series has two samples at one time. It ignores the target_info of a resource,
+// which has no start. A sender's own deltas may have that name too.
 func haveCollision(samples []sample) bool {
 	seen := map[string]bool{}
 	return slices.ContainsFunc(samples, func(s sample) bool {
+		if s.start == 0 && strings.Contains(s.labels, "target_info") {
+			return false
+		}
 		key := fmt.Sprint(s.t, " ", s.labels)
-		collides := seen[key] && !strings.Contains(s.labels, "target_info")
+		collides := seen[key]
 		seen[key] = true
 		return collides
 	})
