@@ -335,13 +335,13 @@ func TestAnExemplarThatIsTooOldCostsNothing(t *testing.T) {
 	}
 	r.write(&full.Batch)
 	live := r.shard.st.live
-	bytes, slabUsed := r.shard.MemcacheBytes(), live.room.used
+	bytes, slabUsed := r.shard.MemcacheBytes(), live.room.Used
 	for range 3 {
 		old := batchOf(1, 1).exemplar(metricA(), 4999, 1, canonical("trace_id", "0123456789abcdef"))
 		require.Equal(t, 1, r.write(&old.Batch)[0].Exemplars)
 	}
 	require.Equal(t, bytes, r.shard.MemcacheBytes())
-	require.Equal(t, slabUsed, live.room.used)
+	require.Equal(t, slabUsed, live.room.Used)
 }
 
 func TestExemplarsAreKeptOnceAndTheNewestStay(t *testing.T) {

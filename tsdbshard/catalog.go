@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // catalog holds the immutable data of all series below next: their tenants and labels.
@@ -26,13 +27,13 @@ type catalog struct {
 // catalog returns the catalog of the series defined so far.
 func (t *table) catalog() catalog {
 	l := &t.labels
-	return catalog{next: t.next, nextLabel: l.next, slab: t.slab.blocks, rows: t.rows, labels: l.pages, names: l.names}
+	return catalog{next: t.next, nextLabel: l.next, slab: t.slab.Blocks, rows: t.rows, labels: l.pages, names: l.names}
 }
 
 // ids returns an iterator over the numbers of a series' labels, and the index of the
 // series' tenant.
 func (c *catalog) ids(ref uint32) (it labelIDs, tenant uint32) {
-	it.rest = c.rows[ref>>pageBits][ref&pageMask].labels.from(c.slab)
+	it.rest = c.rows[ref>>pageBits][ref&pageMask].labels.From(c.slab)
 	tenant = it.uvarint()
 	it.left = it.uvarint()
 	return it, tenant
@@ -46,7 +47,7 @@ const idsAtOnce = 32
 func (c *catalog) eachIDs(refs []uint32) iter.Seq2[int, []uint32] {
 	return func(yield func(int, []uint32) bool) {
 		var (
-			places [idsAtOnce]slabPos
+			places [idsAtOnce]slab.Pos
 			firsts [idsAtOnce]byte
 			ids    []uint32
 		)
@@ -56,17 +57,17 @@ func (c *catalog) eachIDs(refs []uint32) iter.Seq2[int, []uint32] {
 				places[i] = c.rows[ref>>pageBits][ref&pageMask].labels
 			}
 			for i := range some {
-				firsts[i] = places[i].from(c.slab)[0]
+				firsts[i] = places[i].From(c.slab)[0]
 			}
 			for i := range some {
-				record, at := places[i].from(c.slab), 1
+				record, at := places[i].From(c.slab), 1
 				if firsts[i] >= 0x80 { // the tenant's index is longer
-					_, at = ownUvarint(record, 0)
+					_, at = slab.Uvarint(record, 0)
 				}
-				n, at := ownUvarint(record, at)
+				n, at := slab.Uvarint(record, at)
 				ids = slices.Grow(ids[:0], int(n))[:n]
 				for k := range ids {
-					n, at = ownUvarint(record, at)
+					n, at = slab.Uvarint(record, at)
 					ids[k] = uint32(n)
 				}
 				if !yield(from+i, ids) {
@@ -129,18 +130,18 @@ func (c *catalog) label(id uint32) *labelRow {
 func (c *catalog) name(id uint32) string { return c.names[c.label(id).name].text }
 
 // value returns the value of a label. It aliases the slab, which keeps it.
-func (c *catalog) value(id uint32) string { return textOf(c.label(id).value.bytes(c.slab)) }
+func (c *catalog) value(id uint32) string { return slab.Text(c.label(id).value.Bytes(c.slab)) }
 
 // prefetch brings the values of some labels into the processor's cache. Its loops are short, as in eachIDs.
 func (c *catalog) prefetch(ids []uint32) {
-	var places [2 * idsAtOnce]slabPos
+	var places [2 * idsAtOnce]slab.Pos
 	var sum byte
 	for some := range slices.Chunk(ids, len(places)) {
 		for i, id := range some {
 			places[i] = c.label(id).value
 		}
 		for _, at := range places[:len(some)] {
-			sum += at.from(c.slab)[0]
+			sum += at.From(c.slab)[0]
 		}
 	}
 	runtime.KeepAlive(sum) // or the compiler would drop the loads

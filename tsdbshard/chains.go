@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // chainsAtOnce is how many series a scanner finds together.
@@ -25,12 +26,12 @@ type chains struct {
 
 // floatRecord has the positions of a record's times, and of its starts and values with their
 // lengths. starts is 0 if it has none.
-type floatRecord struct{ times, starts, values slabPos }
+type floatRecord struct{ times, starts, values slab.Pos }
 
 // chainLink is the position of a walk along the chain of a series.
 type chainLink struct {
 	series     uint32
-	at, before slabPos
+	at, before slab.Pos
 	floatRecord
 	mint int64
 }
@@ -48,7 +49,7 @@ func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 	links := all[:0]
 	for i := range series {
 		c.records[i], c.histograms[i] = c.records[i][:0], false
-		if row := &series[i].row; row.last != 0 && (row.rows == 0 || firstTime(row.tail.from(blocks)) > mint) {
+		if row := &series[i].row; row.last != 0 && (row.rows == 0 || firstTime(row.tail.From(blocks)) > mint) {
 			links = append(links, chainLink{series: uint32(i), at: row.last})
 		}
 	}
@@ -77,7 +78,7 @@ func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 func (c *chains) loadTails(blocks [][]byte, series []image) {
 	for i := range series {
 		if row := &series[i].row; row.rows > 0 {
-			b := row.tail.from(blocks)
+			b := row.tail.From(blocks)
 			c.loaded += b[0] + b[row.used-1]
 		}
 	}
@@ -87,28 +88,28 @@ func (c *chains) loadTails(blocks [][]byte, series []image) {
 func (c *chains) load(blocks [][]byte, links []chainLink) {
 	var loaded byte
 	for i := range links {
-		block, at := blocks[links[i].at>>slabBlockBits], int(links[i].at&(slabMaxBlock-1))
+		block, at := blocks[links[i].at>>slab.BlockBits], int(links[i].at&(slab.MaxBlock-1))
 		loaded += block[at]
 	}
 	for i := range links {
 		l := &links[i]
-		b, at := l.at.from(blocks), 1
+		b, at := l.at.From(blocks), 1
 		if l.before, l.times, l.starts = 0, 0, 0; b[0]&recordLinked != 0 {
-			l.before, at = slabPos(binary.LittleEndian.Uint32(b[1:])), 1+linkBytes
+			l.before, at = slab.Pos(binary.LittleEndian.Uint32(b[1:])), 1+linkBytes
 		}
 		if chunk.Kind(b[0]&recordKindMask) == chunk.Floats {
-			l.times = slabPos(binary.LittleEndian.Uint32(b[at:]))
+			l.times = slab.Pos(binary.LittleEndian.Uint32(b[at:]))
 			if at += linkBytes; b[0]&recordStarted != 0 {
 				_, starts := wire.BytesSpan(b[at:])
-				l.starts, at = l.at+slabPos(at), at+starts
+				l.starts, at = l.at+slab.Pos(at), at+starts
 			}
-			l.values = l.at + slabPos(at)
+			l.values = l.at + slab.Pos(at)
 			loaded += b[at+int(b[at]&0x7f)] // the end of a short column
 		}
 	}
 	for i := range links {
 		if l := &links[i]; l.times != 0 {
-			l.mint = firstTime(l.times.from(blocks))
+			l.mint = firstTime(l.times.From(blocks))
 		}
 	}
 	c.loaded += loaded

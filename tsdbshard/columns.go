@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // columnReader reads the samples of series as columns, one series after the other. The
@@ -40,7 +41,7 @@ type columnReader struct {
 type timeSource struct {
 	at, rows, first, decoded int
 	times                    []byte
-	record                   slabPos // of the same times in the live memcache, or 0
+	record                   slab.Pos // of the same times in the live memcache, or 0
 }
 
 func hasHistograms(parts []part) bool {
@@ -149,7 +150,7 @@ func (r *columnReader) addRecordStarts(from int, blocks [][]byte, record floatRe
 		return nil
 	}
 	if record.starts != 0 {
-		c.Starts = record.starts.bytes(blocks)
+		c.Starts = record.starts.Bytes(blocks)
 	}
 	return r.addStarts(&c)
 }
@@ -182,7 +183,7 @@ func (r *columnReader) addChunk(more *chunk.Chunk) (err error) {
 
 // addRecord adds a record of the live memcache, unless it ends too early.
 func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
-	values := record.values.bytes(blocks)
+	values := record.values.Bytes(blocks)
 	if r.added < len(r.sources) {
 		if s := &r.sources[r.added]; s.record == record.times && s.at == len(r.columns.Values) {
 			r.added++
@@ -190,7 +191,7 @@ func (r *columnReader) addRecord(blocks [][]byte, record floatRecord) error {
 		}
 	}
 	c := chunk.Chunk{Values: values}
-	if c.Times, _ = wire.CutBytes(readSpan(record.times.from(blocks), &c)); c.MaxTime < r.mint {
+	if c.Times, _ = wire.CutBytes(readSpan(record.times.From(blocks), &c)); c.MaxTime < r.mint {
 		return nil
 	}
 	if err := r.addChunk(&c); err != nil {
@@ -303,9 +304,9 @@ func (t *tail) decode(times []int64, values []float64, starts *[tailRows]int64) 
 		}
 		if odd&1 != 0 {
 			var u uint64
-			u, at = ownUvarint(data, at)
+			u, at = slab.Uvarint(data, at)
 			if time += int64(u>>1) ^ -int64(u&1); t.started {
-				u, at = ownUvarint(data, at)
+				u, at = slab.Uvarint(data, at)
 				start += int64(u>>1) ^ -int64(u&1)
 				starts[i] = start
 			}

@@ -161,7 +161,7 @@ func (s *scanner) findOlderParts(ref uint32, chain int) (err error) {
 func (s *scanner) partsPrecede(live *image, records []floatRecord) bool {
 	next := int64(math.MaxInt64)
 	if len(records) > 0 {
-		next = firstTime(records[len(records)-1].times.from(s.view.liveChunks))
+		next = firstTime(records[len(records)-1].times.From(s.view.liveChunks))
 	} else if live.row.rows > 0 {
 		next = live.row.tailIn(s.view.liveChunks).first()
 	}

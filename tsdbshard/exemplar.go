@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // exemplarRow is one exemplar of a series.
@@ -133,7 +134,7 @@ func matchesAnySet(lset labels.Labels, sets [][]*labels.Matcher) bool {
 func labelsOf(canonical []byte) labels.Labels {
 	var b labels.ScratchBuilder
 	for it := wire.IterLabels(canonical); it.Next(); {
-		b.Add(textOf(it.Name()), textOf(it.Value()))
+		b.Add(slab.Text(it.Name()), slab.Text(it.Value()))
 	}
 	return b.Labels()
 }

@@ -1,6 +1,9 @@
 package tsdbshard
 
-import "github.com/quorate/quorate/internal/wire"
+import (
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
+)
 
 // Fill is how much a set has of the things that are addressed by 32 bits.
 type Fill struct {
@@ -49,7 +52,7 @@ func (st *state) samples() int64 {
 
 func (t *table) fill() Fill {
 	return Fill{
-		LabelBytes: int64(len(t.slab.blocks))*slabMaxBlock + t.slab.due,
+		LabelBytes: int64(len(t.slab.Blocks))*slab.MaxBlock + t.slab.Due,
 		NameBytes:  t.labels.nameBytes + t.familyBytes,
 		Entries:    int64(t.next) + int64(t.labels.next),
 	}

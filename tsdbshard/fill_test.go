@@ -9,18 +9,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // skipTo uses up the positions of a slab's first blocks, without their memory.
-func (s *slab) skipTo(blocks int) {
-	s.blocks = append(s.blocks, make([][]byte, blocks-len(s.blocks))...)
+func skipTo(s *slab.Slab, blocks int) {
+	s.Blocks = append(s.Blocks, make([][]byte, blocks-len(s.Blocks))...)
 }
 
 // Older releases committed such entries, and then stopped.
 func TestSeriesBeyondTheCapacityAreAppliedAndSealed(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 100))
 	defer r.shard.Close()
-	r.shard.st.table.slab.skipTo(int(Capacity().LabelBytes * 4 / 3 / slabMaxBlock))
+	skipTo(&r.shard.st.table.slab, int(Capacity().LabelBytes*4/3/slab.MaxBlock))
 	b := batchOf(1, 1)
 	for i := range 20 {
 		b.float(canonical("__name__", strings.Repeat("x", 1000+i)), 1, 1)
@@ -41,7 +42,7 @@ func TestTheFillCountsEachNameOnceAndSurvivesARestart(t *testing.T) {
 		b.float(canonical("id", strconv.Itoa(i), "odd", strconv.Itoa(i%2)), 1, 1)
 	}
 	r.write(&b.Batch)
-	want := Fill{LabelBytes: slabMaxBlock + 2*4, NameBytes: int64(len("family" + "id" + "odd")), Entries: 10 + 12}
+	want := Fill{LabelBytes: slab.MaxBlock + 2*4, NameBytes: int64(len("family" + "id" + "odd")), Entries: 10 + 12}
 	want.LabelBytes += 2 + 1 // the runs in the lists of the two names
 	want.Samples, want.DataBytes = 10, r.shard.st.live.size()
 	require.Equal(t, want, r.shard.Fill())
@@ -72,10 +73,10 @@ func TestAMemcacheThatFillsWithinAnEntryIsReplaced(t *testing.T) {
 		"histograms": batchOf(1, 1).histogram(plain, 2, 0, tsdbutil.GenerateTestHistogram(1), nil).histogram(plain, 3, 0, tsdbutil.GenerateTestHistogram(2), nil),
 	} {
 		var dumps [2]dump
-		for frozen, blocks := range []int{2, slabFull - 1} {
+		for frozen, blocks := range []int{2, slab.FullBlocks - 1} {
 			r := newRig(t, t.TempDir(), openRange(0, 100))
 			r.write(&batchOf(1, 1).float(plain, 1, 1).histogram(mixed, 1, 0, tsdbutil.GenerateTestHistogram(1), nil).Batch)
-			r.shard.st.live.room.skipTo(blocks)
+			skipTo(&r.shard.st.live.room.Slab, blocks)
 			r.write(&b.Batch)
 			require.Len(t, r.shard.st.frozen, frozen, name)
 			r.write(&batchOf(1, 1).float(plain, 4, 4).Batch)

@@ -64,7 +64,7 @@ func (t *table) footprint() Footprint {
 	l, series := &t.labels, int64(t.next)
 	return Footprint{
 		Series: series,
-		IndexBytes: t.slab.bytes + t.slab.beside + t.index.Bytes() + l.index.Bytes() +
+		IndexBytes: t.slab.Bytes + t.slab.Beside + t.index.Bytes() + l.index.Bytes() +
 			int64(len(t.rows))*(seriesPageBytes+lifetimePageBytes) + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
 			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
 		SealBytes: max(series*sortBytesPerSeries, series*sealBytesPerSeries+t.postings*sealBytesPerPosting) + int64(l.next)*sealBytesPerLabel,

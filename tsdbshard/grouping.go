@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // grouping selects the labels that identify a series' group, by the labels' numbers.
@@ -36,12 +38,12 @@ func (g *grouping) Load(refs []uint32) {
 	if len(g.names) == 0 && !g.except {
 		return
 	}
-	var all [chainsAtOnce]slabPos
+	var all [chainsAtOnce]slab.Pos
 	for i, ref := range refs {
 		all[i] = g.catalog.rows[ref>>pageBits][ref&pageMask].labels
 	}
 	for _, at := range all[:len(refs)] {
-		g.loaded += at.from(g.catalog.slab)[0]
+		g.loaded += at.From(g.catalog.slab)[0]
 	}
 }
 
@@ -56,7 +58,7 @@ func (g *grouping) of(ref uint32) []uint32 {
 	ids, at := g.ids[:it.left], 0
 	for i := range ids {
 		var id uint64
-		id, at = ownUvarint(it.rest, at)
+		id, at = slab.Uvarint(it.rest, at)
 		ids[i] = uint32(id)
 	}
 	g.place(ids)

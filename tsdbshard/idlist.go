@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // listBlockBytes is the size at which a block of a long list is closed. A search
@@ -47,13 +48,13 @@ type longList struct {
 // listBlock is a closed block.
 type listBlock struct {
 	first uint32
-	upTo  uint32  // number of list entries up to the block's end
-	at    slabPos // uvarint length, runs
+	upTo  uint32   // number of list entries up to the block's end
+	at    slab.Pos // uvarint length, runs
 }
 
 // idLists are lists of ascending numbers in shared memory.
 type idLists struct {
-	slab *slab
+	slab *slab.Slab
 	long []*longList
 }
 
@@ -103,13 +104,13 @@ func (s *idLists) snapshot(h *listHead, cut uint32) idList {
 	return s.long[h.more-headLong].snapshot(s.slab, cut)
 }
 
-func (l *longList) append(slab *slab, id uint32) {
+func (l *longList) append(s *slab.Slab, id uint32) {
 	if id == l.end && l.start < l.end {
 		l.end++
 		return
 	}
 	if l.start < l.end {
-		l.closeRun(slab)
+		l.closeRun(s)
 	}
 	l.start, l.end = id, id+1
 }
@@ -118,31 +119,31 @@ func (l *longList) append(slab *slab, id uint32) {
 func (l *longList) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.blocks))*listBlockSize }
 
 // closeRun moves the last run to the open block.
-func (l *longList) closeRun(slab *slab) {
+func (l *longList) closeRun(s *slab.Slab) {
 	n := l.end - l.start
 	room, open := cap(l.open), len(l.open)
 	l.open = appendRun(l.open, l.openEnd, l.start, n)
 	l.openEnd = l.end
 	l.total += n
-	slab.beside += int64(cap(l.open) - room)
-	slab.due += int64(len(l.open) - open)
+	s.Beside += int64(cap(l.open) - room)
+	s.Due += int64(len(l.open) - open)
 	if len(l.open) >= listBlockBytes {
-		l.closeBlock(slab)
+		l.closeBlock(s)
 	}
 }
 
 // closeBlock moves the open block to the slab.
-func (l *longList) closeBlock(slab *slab) {
-	slab.beside -= l.bytes()
-	slab.due -= int64(len(l.open))
+func (l *longList) closeBlock(s *slab.Slab) {
+	s.Beside -= l.bytes()
+	s.Due -= int64(len(l.open))
 	first, _, _, _ := cutRun(l.open, 0)
 	var size [binary.MaxVarintLen64]byte
 	k := binary.PutUvarint(size[:], uint64(len(l.open)))
-	at, block := slab.alloc(k + len(l.open))
+	at, block := s.Alloc(k + len(l.open))
 	copy(block[copy(block, size[:k]):], l.open)
 	l.blocks = append(l.blocks, listBlock{first: first, upTo: l.total, at: at})
 	l.open, l.openEnd = nil, 0 // a snapshot may refer to the bytes
-	slab.beside += l.bytes()
+	s.Beside += l.bytes()
 }
 
 // appendRun appends a run of n numbers from start on. It writes uvarint (start minus
@@ -183,8 +184,8 @@ func cutRun(b []byte, before uint32) (start, end uint32, rest []byte, ok bool) {
 	return start, start + 2 + uint32(more), b[n:], true
 }
 
-func (l *longList) snapshot(slab *slab, cut uint32) idList {
-	return idList{slab: slab.blocks, blocks: l.blocks, open: l.open, start: l.start, end: l.end, total: l.total, cut: cut}
+func (l *longList) snapshot(s *slab.Slab, cut uint32) idList {
+	return idList{slab: s.Blocks, blocks: l.blocks, open: l.open, start: l.start, end: l.end, total: l.total, cut: cut}
 }
 
 // idList is a snapshot of a list.
@@ -259,7 +260,7 @@ func (c *runCursor) next() bool {
 			c.stage = len(l.blocks) + 1
 			return c.bounded()
 		case at < 0:
-			b := l.blocks[c.stage].at.from(l.slab)
+			b := l.blocks[c.stage].at.From(l.slab)
 			n, k := binary.Uvarint(b)
 			c.rest, c.prior = b[k:k+int(n)], 0
 		case at == 0:

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // listShapes are typical sequences of a label's refs.
@@ -49,7 +50,7 @@ func TestListsAreWhatWasAppended(t *testing.T) {
 	for shape, next := range listShapes(rng) {
 		for _, n := range []int{0, 1, 2, 3, 5, 100, 3000} {
 			t.Run(fmt.Sprintf("%d of %s", n, shape), func(t *testing.T) {
-				s := idLists{slab: new(slab)}
+				s := idLists{slab: new(slab.Slab)}
 				var (
 					head  listHead
 					all   []uint32

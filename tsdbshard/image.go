@@ -26,7 +26,7 @@ func (r *memRow) tailIn(blocks [][]byte) tail {
 	if r.rows == 0 {
 		return tail{}
 	}
-	return tail{data: r.tail.from(blocks)[:r.used:r.used], tailShape: r.tailShape}
+	return tail{data: r.tail.From(blocks)[:r.used:r.used], tailShape: r.tailShape}
 }
 
 // image returns a copy of a row's rarely used part. The open histogram chunk is copied
@@ -87,7 +87,7 @@ func (m *memcache) newestOf(ref uint32) (newestSample, bool) {
 		return newestSample{}, false
 	}
 	if row.rows > 0 {
-		return row.tailIn(m.room.blocks).last(), true
+		return row.tailIn(m.room.Blocks).last(), true
 	}
 	if x := m.extraIfAny(row); x != nil && !x.open.Empty() {
 		return newestSample{time: x.open.MaxTime(), bits: x.newestBits, start: x.newestStart, kind: kindHistogram}, true

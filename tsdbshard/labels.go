@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 const (
@@ -34,8 +35,8 @@ type labelTable struct {
 
 // labelRow is one label.
 type labelRow struct {
-	value  slabPos // uvarint length, bytes
-	name   uint32  // number of the label's name
+	value  slab.Pos // uvarint length, bytes
+	name   uint32   // number of the label's name
 	series listHead
 }
 
@@ -59,7 +60,7 @@ func labelHash(seed maphash.Seed, tenant uint32, encoded []byte) uint32 {
 func (t *labelTable) is(id, tenant uint32, name, value []byte) bool {
 	row := t.row(id)
 	n := t.names[row.name]
-	return string(row.value.bytes(t.slab.blocks)) == string(value) && n.text == string(name) && n.tenant == tenant
+	return string(row.value.Bytes(t.slab.Blocks)) == string(value) && n.text == string(name) && n.tenant == tenant
 }
 
 // find returns the number of a label.
@@ -78,9 +79,9 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 	n, ok := tn.names[string(name)]
 	if !ok {
 		n = uint32(len(t.names))
-		_, text := t.slab.add(name)
-		t.names = append(t.names, &labelName{tenant: tn.index, text: textOf(text)})
-		tn.names[textOf(text)] = n
+		_, text := t.slab.Add(name)
+		t.names = append(t.names, &labelName{tenant: tn.index, text: slab.Text(text)})
+		tn.names[slab.Text(text)] = n
 		t.nameBytes += int64(len(name))
 	}
 	id := t.next
@@ -88,7 +89,7 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 	if int(id>>labelPageBits) == len(t.pages) {
 		t.pages = append(t.pages, new([labelPageRows]labelRow))
 	}
-	*t.row(id) = labelRow{value: t.slab.addBytes(value), name: n}
+	*t.row(id) = labelRow{value: t.slab.AddBytes(value), name: n}
 	t.names[n].values.append(t.slab, id)
 	t.index.Insert(hash, id)
 	return id

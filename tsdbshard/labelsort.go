@@ -3,6 +3,8 @@ package tsdbshard
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // labelSorter sorts series of one tenant in the order of labels.Compare, label by
@@ -22,9 +24,9 @@ type labelSorter struct {
 // sortRow is a series to sort.
 type sortRow struct {
 	ref  uint32
-	next slabPos // of the labels that follow
-	left uint32  // number of the labels that follow
-	key  uint32  // number of the current label plus one; 0 past the last
+	next slab.Pos // of the labels that follow
+	left uint32   // number of the labels that follow
+	key  uint32   // number of the current label plus one; 0 past the last
 }
 
 type labelRank struct{ key, rank uint32 }
@@ -37,9 +39,9 @@ func (c *catalog) sort(refs []uint32) {
 	rows := make([]sortRow, len(refs))
 	for i, ref := range refs {
 		at := c.rows[ref>>pageBits][ref&pageMask].labels
-		before := len(at.from(c.slab))
+		before := len(at.From(c.slab))
 		it, _ := c.ids(ref)
-		rows[i] = sortRow{ref: ref, next: at + slabPos(before-len(it.rest)), left: it.left}
+		rows[i] = sortRow{ref: ref, next: at + slab.Pos(before-len(it.rest)), left: it.left}
 	}
 	s := labelSorter{catalog: c}
 	s.sortRows(rows)
@@ -53,7 +55,7 @@ func (s *labelSorter) sortRows(rows []sortRow) {
 	for len(rows) > 1 {
 		if len(rows) <= fewRows {
 			slices.SortFunc(rows, func(a, b sortRow) int {
-				return s.compareIDs(labelIDs{rest: a.next.from(s.slab), left: a.left}, labelIDs{rest: b.next.from(s.slab), left: b.left})
+				return s.compareIDs(labelIDs{rest: a.next.From(s.slab), left: a.left}, labelIDs{rest: b.next.From(s.slab), left: b.left})
 			})
 			return
 		}
@@ -81,10 +83,10 @@ func (s *labelSorter) advance(rows []sortRow) (same bool) {
 		r := &rows[i]
 		r.key = 0
 		if r.left > 0 {
-			it := labelIDs{rest: r.next.from(s.slab), left: r.left}
+			it := labelIDs{rest: r.next.From(s.slab), left: r.left}
 			before := len(it.rest)
 			id, _ := it.next()
-			r.next += slabPos(before - len(it.rest))
+			r.next += slab.Pos(before - len(it.rest))
 			r.left--
 			r.key = id + 1
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // overtakenFloats applies the late floats with which a batch begins, and returns their number. In a request
@@ -62,7 +63,7 @@ func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept 
 		}
 		m.beginStage(row, kind, s.time, 0)
 	}
-	st := row.stageIn(m.room.blocks)
+	st := row.stageIn(m.room.Blocks)
 	offset, near := st.offsetOf(s.time)
 	switch {
 	case near && st.has(offset):
@@ -82,7 +83,7 @@ func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept 
 	if histogram != nil {
 		value = m.stageHistogram(histogram)
 	}
-	b := row.stageIn(m.room.blocks).row(int(row.staged.rows))
+	b := row.stageIn(m.room.Blocks).row(int(row.staged.rows))
 	binary.LittleEndian.PutUint32(b, uint32(offset))
 	binary.LittleEndian.PutUint64(b[4:], value)
 	if row.staged.kind&stageStarted != 0 {
@@ -93,54 +94,54 @@ func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept 
 }
 
 // beginStage gives a row a stage, to which the caller must add a sample.
-func (m *memcache) beginStage(row *memRow, kind stageKind, base int64, lastRun slabPos) {
+func (m *memcache) beginStage(row *memRow, kind stageKind, base int64, lastRun slab.Pos) {
 	rows := kind.maxRows()
 	if lastRun == 0 {
 		rows = firstStageRows
 	}
 	row.stage, _ = m.take(kind.bytes(rows))
 	row.staged = stageShape{kind: kind}
-	head := row.stage.from(m.room.blocks)
+	head := row.stage.From(m.room.Blocks)
 	binary.LittleEndian.PutUint32(head, uint32(lastRun))
 	binary.LittleEndian.PutUint64(head[linkBytes:], uint64(base))
 }
 
 // growStage moves a row's first stage to memory of the full size. The caller must add a sample.
 func (m *memcache) growStage(row *memRow) {
-	st := row.stageIn(m.room.blocks)
+	st := row.stageIn(m.room.Blocks)
 	at, _ := m.take(st.kind.bytes(st.kind.maxRows()))
-	copy(at.from(m.room.blocks), st.data[:st.kind.bytes(int(st.rows))])
+	copy(at.From(m.room.Blocks), st.data[:st.kind.bytes(int(st.rows))])
 	m.releaseStage(row)
 	row.stage = at
 }
 
 // releaseStage returns the memory of a row's stage. Views that refer to it keep it.
 func (m *memcache) releaseStage(row *memRow) {
-	st := row.stageIn(m.room.blocks)
-	m.give(row.stage, unitsOf(st.kind.bytes(st.capacity()))*roomUnit)
+	st := row.stageIn(m.room.Blocks)
+	m.give(row.stage, slab.PartSize(st.kind.bytes(st.capacity())))
 }
 
 // stageHistogram copies an encoded histogram, and returns its value in a stage.
 func (m *memcache) stageHistogram(encoded []byte) uint64 {
-	var at slabPos
-	if len(encoded) > maxReusedBytes {
+	var at slab.Pos
+	if len(encoded) > slab.MaxReusedBytes {
 		at = m.record(nil, encoded)
 	} else {
 		at, _ = m.take(len(encoded))
-		copy(at.from(m.room.blocks), encoded)
+		copy(at.From(m.room.Blocks), encoded)
 	}
 	return uint64(len(encoded))<<32 | uint64(at)
 }
 
 // compressStage adds a stage's samples to the runs of its series, and returns the position of the last run.
-func (m *memcache) compressStage(st stage) (slabPos, error) {
+func (m *memcache) compressStage(st stage) (slab.Pos, error) {
 	var buf [histogramStageRows]stagedSample
 	staged, run := st.sorted(&buf, math.MinInt64, math.MaxInt64), st.lastRun()
 	if st.kind&stageHistograms == 0 {
 		c := m.enc.encodeStaged(staged, st.kind)
 		return m.putFloats(run, &c), nil
 	}
-	samples, err := st.kind.appendSamples(make([]sample, 0, histogramStageRows), staged, m.room.blocks)
+	samples, err := st.kind.appendSamples(make([]sample, 0, histogramStageRows), staged, m.room.Blocks)
 	if err != nil {
 		return 0, err
 	}
@@ -152,8 +153,8 @@ func (m *memcache) compressStage(st stage) (slabPos, error) {
 		run = m.putHistograms(run, c)
 	}
 	for _, s := range staged {
-		if at, length := s.histogram(); length <= maxReusedBytes {
-			m.give(at, unitsOf(length)*roomUnit)
+		if at, length := s.histogram(); length <= slab.MaxReusedBytes {
+			m.give(at, slab.PartSize(length))
 		}
 	}
 	return run, nil

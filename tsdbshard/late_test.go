@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // histogramWith returns a histogram with the same count in each of some buckets.
@@ -29,7 +30,7 @@ func TestViewsKeepTheirLateSamples(t *testing.T) {
 		"months apart":   func(b *batchBuilder, lset []byte, at, v int64) { b.float(lset, at<<28, float64(v)) },
 		"histograms":     func(b *batchBuilder, lset []byte, at, v int64) { b.histogram(lset, at, v%3, histogramWith(3, v), nil) },
 		"large histograms": func(b *batchBuilder, lset []byte, at, v int64) {
-			b.histogram(lset, at, 0, histogramWith(maxReusedBytes, v), nil)
+			b.histogram(lset, at, 0, histogramWith(slab.MaxReusedBytes, v), nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +64,7 @@ func TestLateSamplesAtBothEndsOfTimeKeepTheirOrder(t *testing.T) {
 		require.NoError(t, err)
 	}
 	img, _ := m.imageOf(0)
-	parts, err := img.appendParts(gatherAll(), nil, m.room.blocks)
+	parts, err := img.appendParts(gatherAll(), nil, m.room.Blocks)
 	require.NoError(t, err)
 	got, err := gatherAll().merge(nil, parts)
 	require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // MaxExemplars is the number of exemplars kept for each series: the newest by
@@ -23,7 +24,7 @@ const MaxExemplars = 4096
 type memcache struct {
 	pages  []rowPage // by ref
 	extras []*rowExtra
-	room   room // tails, stages, chunk records, encoded histograms, exemplar labels
+	room   slab.Pool // tails, stages, chunk records, encoded histograms, exemplar labels
 	times  timesMemo
 	enc    tailEncoder
 	bytes  int64 // approximate memory, without the lists of room
@@ -70,10 +71,10 @@ type rowGroup [groupRows]memRow
 
 // memRow holds one series' samples in a memcache.
 type memRow struct {
-	tail  slabPos // uncompressed floats; 0 if no room is allocated
-	last  slabPos // newest in-order chunk record
-	extra uint32  // number of the row's rowExtra, plus one; 0 for most series
-	stage slabPos // uncompressed late samples; 0 if the series has no late ones
+	tail  slab.Pos // uncompressed floats; 0 if no room is allocated
+	last  slab.Pos // newest in-order chunk record
+	extra uint32   // number of the row's rowExtra, plus one; 0 for most series
+	stage slab.Pos // uncompressed late samples; 0 if the series has no late ones
 	tailShape
 	used   uint8 // bytes used by the tail
 	size   uint8 // bytes allocated for it
@@ -100,7 +101,7 @@ const (
 )
 
 // size returns the memcache's memory in bytes.
-func (m *memcache) size() int64 { return m.bytes + m.room.beside }
+func (m *memcache) size() int64 { return m.bytes + m.room.Beside }
 
 // row returns a series' row for writing.
 func (m *memcache) row(ref uint32) *memRow {
@@ -203,7 +204,7 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 		m.appendOdd(row, before, s, step)
 		return
 	}
-	room := row.tail.from(m.room.blocks)[row.used:row.size]
+	room := row.tail.From(m.room.Blocks)[row.used:row.size]
 	kind := kindOf(s.bits, before.bits)
 	if n := valueBytes[kind&3]; n > uint(len(room)) {
 		if !m.growTail(row, n) {
@@ -211,7 +212,7 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 			m.beginTail(row, s)
 			return
 		}
-		room = row.tail.from(m.room.blocks)[row.used:row.size]
+		room = row.tail.From(m.room.Blocks)[row.used:row.size]
 	}
 	row.used += uint8(putValue(room, kind, s.bits))
 	row.kinds |= uint32(kind) << (2 * row.rows)
@@ -232,7 +233,7 @@ func (m *memcache) appendOdd(row *memRow, before, s *newestSample, step uint64) 
 		m.beginTail(row, s)
 		return
 	}
-	room := row.tail.from(m.room.blocks)[row.used:row.size]
+	room := row.tail.From(m.room.Blocks)[row.used:row.size]
 	room = room[putValue(room, kind, s.bits):]
 	if room = room[binary.PutVarint(room, jitter):]; row.started {
 		binary.PutVarint(room, restart)
@@ -264,7 +265,7 @@ func (m *memcache) beginTail(row *memRow, s *newestSample) {
 	if len(b) > int(row.size) {
 		m.growTail(row, uint(len(b)))
 	}
-	copy(row.tail.from(m.room.blocks)[:row.size], b)
+	copy(row.tail.From(m.room.Blocks)[:row.size], b)
 	row.used = uint8(len(b))
 }
 
@@ -281,7 +282,7 @@ func (m *memcache) growTail(row *memRow, n uint) bool {
 	}
 	at, size := m.take(need)
 	if row.tail != 0 {
-		copy(at.from(m.room.blocks)[:row.used], row.tail.from(m.room.blocks))
+		copy(at.From(m.room.Blocks)[:row.used], row.tail.From(m.room.Blocks))
 		m.give(row.tail, int(row.size))
 	} else if row.last == 0 {
 		m.series++
@@ -293,7 +294,7 @@ func (m *memcache) growTail(row *memRow, n uint) bool {
 // sealTail compresses the tail. It runs only when the next sample arrives, so the
 // newest sample of a series is always uncompressed.
 func (m *memcache) sealTail(row *memRow) {
-	c := m.enc.encode(row, row.tail.from(m.room.blocks))
+	c := m.enc.encode(row, row.tail.From(m.room.Blocks))
 	row.last = m.putFloats(row.last, &c)
 	m.emptyTail(row)
 }
@@ -307,7 +308,7 @@ func (m *memcache) appendRun(ref uint32, times []int64, values []float64, newest
 	row, floats := m.row(ref), runColumns.Get().(*chunk.Columns)
 	defer runColumns.Put(floats)
 	floats.Reset()
-	row.tailIn(m.room.blocks).addTo(floats)
+	row.tailIn(m.room.Blocks).addTo(floats)
 	floats.Times, floats.Values = append(floats.Times, times...), append(floats.Values, values...)
 	var room [8]chunk.Chunk
 	chunks := floats.Encode(room[:0], 0)
@@ -321,7 +322,7 @@ func (m *memcache) appendRun(ref uint32, times []int64, values []float64, newest
 // emptyTail ends a tail whose floats are compressed.
 func (m *memcache) emptyTail(row *memRow) {
 	// Keep the room if it has about the size that the next tail will need.
-	if need := unitsOf(int(row.used)) * roomUnit; m.pinned() || need <= int(row.size)/2 {
+	if need := slab.PartSize(int(row.used)); m.pinned() || need <= int(row.size)/2 {
 		m.give(row.tail, int(row.size))
 		at, size := m.take(need)
 		row.tail, row.size = at, uint8(size)
@@ -337,39 +338,39 @@ func (m *memcache) dropTail(row *memRow) {
 	}
 }
 
-func (m *memcache) take(n int) (slabPos, int) {
+func (m *memcache) take(n int) (slab.Pos, int) {
 	m.reclaim()
-	before := m.room.bytes
-	at, size := m.room.take(n)
-	m.bytes += m.room.bytes - before
+	before := m.room.Bytes
+	at, size := m.room.Take(n)
+	m.bytes += m.room.Bytes - before
 	return at, size
 }
 
 // reclaim frees the memory that no open view can refer to any more.
 func (m *memcache) reclaim() {
-	if m.room.drained == len(m.room.retired) {
+	if m.room.Retired() == 0 {
 		return
 	}
 	oldest := uint64(math.MaxUint64)
 	if len(m.views) > 0 {
 		oldest = m.views[0].epoch
 	}
-	m.room.reclaim(oldest)
+	m.room.Reclaim(oldest)
 }
 
-func (m *memcache) give(at slabPos, size int) {
+func (m *memcache) give(at slab.Pos, size int) {
 	if m.pinned() {
-		m.room.retire(at, size, m.epoch)
+		m.room.Retire(at, size, m.epoch)
 		return
 	}
-	m.room.give(at, size)
+	m.room.Give(at, size)
 }
 
 // keep copies bytes into memory that lives as long as the memcache.
 func (m *memcache) keep(b []byte) []byte {
-	before := m.room.bytes
-	_, kept := m.room.add(b)
-	m.bytes += m.room.bytes - before
+	before := m.room.Bytes
+	_, kept := m.room.Add(b)
+	m.bytes += m.room.Bytes - before
 	return kept
 }
 

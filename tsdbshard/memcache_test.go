@@ -40,7 +40,7 @@ func TestTailsGiveBackWhatWasAppended(t *testing.T) {
 			got, ok := m.newestOf(3)
 			require.True(t, ok)
 			require.Equal(t, newest, got)
-			parts, err := img.appendParts(gatherAll(), nil, m.room.blocks)
+			parts, err := img.appendParts(gatherAll(), nil, m.room.Blocks)
 			require.NoError(t, err)
 			samples, err := gatherAll().merge(nil, parts)
 			require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestRoomIsUsedAgain(t *testing.T) {
 	m := r.shard.st.live
 	v := r.view()
 	scrape() // seals all tails
-	require.Len(t, m.room.retired, 2000)
+	require.Equal(t, 2000, m.room.Retired())
 	want := dumpView(t, v, 1)
 	for range tailRows {
 		scrape()
@@ -124,31 +124,7 @@ func TestRoomIsUsedAgain(t *testing.T) {
 	for range 2 * tailRows {
 		scrape()
 	}
-	require.Len(t, m.room.retired, m.room.drained)
-}
-
-func TestRoomGivesOutWhatNoViewCanSee(t *testing.T) {
-	var r room
-	first, size := r.take(17)
-	require.Equal(t, 2*roomUnit, size)
-	second, _ := r.take(32)
-	r.retire(first, size, 5)
-	r.retire(second, size, 7)
-	r.reclaim(5)
-	third, _ := r.take(20)
-	require.NotContains(t, []slabPos{first, second}, third, "a view of epoch 5 may look at it")
-	r.reclaim(7)
-	fourth, _ := r.take(20)
-	require.Equal(t, first, fourth)
-	r.reclaim(8)
-	record, b := r.takeExactly(27)
-	require.Equal(t, second, record)
-	require.Len(t, b, 27)
-	r.give(third, size)
-	small, _ := r.take(16)
-	require.NotEqual(t, third, small, "of another size")
-	again, _ := r.take(32)
-	require.Equal(t, third, again)
+	require.Zero(t, m.room.Retired())
 }
 
 // TestSeriesOfAScrapeShareTheirTimes counts the bytes of what is stored.
@@ -166,7 +142,7 @@ func TestSeriesOfAScrapeShareTheirTimes(t *testing.T) {
 	times := map[string]int{}
 	for ref := range newest {
 		img, _ := m.imageOf(uint32(ref))
-		parts, err := img.appendParts(gatherAll(), nil, m.room.blocks)
+		parts, err := img.appendParts(gatherAll(), nil, m.room.Blocks)
 		require.NoError(t, err)
 		require.Len(t, parts, 3)
 		for _, p := range parts[:2] {

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // A chunk record in a memcache's slab:
@@ -35,7 +36,7 @@ const (
 )
 
 // putFloats appends a chunk of floats to the chain that ends at before.
-func (m *memcache) putFloats(before slabPos, c *chunk.Chunk) slabPos {
+func (m *memcache) putFloats(before slab.Pos, c *chunk.Chunk) slab.Pos {
 	times := m.putTimes(c)
 	var buf [1 + 2*linkBytes + binary.MaxVarintLen64]byte
 	head := appendLink(buf[:0], c.Kind, before)
@@ -49,7 +50,7 @@ func (m *memcache) putFloats(before slabPos, c *chunk.Chunk) slabPos {
 }
 
 // putHistograms appends a chunk of histograms to the chain that ends at before.
-func (m *memcache) putHistograms(before slabPos, c chunk.Chunk) slabPos {
+func (m *memcache) putHistograms(before slab.Pos, c chunk.Chunk) slab.Pos {
 	var head [1 + linkBytes + maxSpanBytes + binary.MaxVarintLen64]byte
 	b := appendSpan(appendLink(head[:0], c.Kind, before), &c)
 	b = binary.AppendUvarint(b, uint64(len(c.Values)))
@@ -57,16 +58,16 @@ func (m *memcache) putHistograms(before slabPos, c chunk.Chunk) slabPos {
 }
 
 // record stores a record.
-func (m *memcache) record(head, body []byte) slabPos {
+func (m *memcache) record(head, body []byte) slab.Pos {
 	m.reclaim()
-	before := m.room.bytes
-	at, room := m.room.takeExactly(len(head) + len(body))
-	m.bytes += m.room.bytes - before
+	before := m.room.Bytes
+	at, room := m.room.TakeExactly(len(head) + len(body))
+	m.bytes += m.room.Bytes - before
 	copy(room[copy(room, head):], body)
 	return at
 }
 
-func appendLink(dst []byte, kind chunk.Kind, before slabPos) []byte {
+func appendLink(dst []byte, kind chunk.Kind, before slab.Pos) []byte {
 	if before == 0 {
 		return append(dst, byte(kind))
 	}
@@ -87,13 +88,13 @@ type timesMemo [16]storedTimes
 type storedTimes struct {
 	mint, maxt int64
 	times      []byte // in the slab
-	at         slabPos
+	at         slab.Pos
 	rows       int
 }
 
 // putTimes stores the times of floats, unless they are already stored, and returns
 // their position.
-func (m *memcache) putTimes(c *chunk.Chunk) slabPos {
+func (m *memcache) putTimes(c *chunk.Chunk) slab.Pos {
 	hash := (uint64(c.MinTime) + uint64(c.MaxTime)<<20) * hashMultiplier
 	memo := &m.times[hash>>60]
 	if memo.mint == c.MinTime && memo.maxt == c.MaxTime && memo.rows == c.Rows && bytes.Equal(memo.times, c.Times) {
@@ -102,14 +103,14 @@ func (m *memcache) putTimes(c *chunk.Chunk) slabPos {
 	var buf [maxSpanBytes + binary.MaxVarintLen64]byte
 	head := binary.AppendUvarint(appendSpan(buf[:0], c), uint64(len(c.Times)))
 	at := m.record(head, c.Times)
-	stored := at.from(m.room.blocks)[len(head):]
+	stored := at.From(m.room.Blocks)[len(head):]
 	*memo = storedTimes{mint: c.MinTime, maxt: c.MaxTime, rows: c.Rows, at: at, times: stored[:len(c.Times):len(c.Times)]}
 	return at
 }
 
 // appendChain appends the chunks of a chain that a gatherer wants, oldest first. The
 // chunks of an ordered chain are in order of time and do not overlap.
-func appendChain(g *gatherer, dst []part, blocks [][]byte, last slabPos, ordered bool) []part {
+func appendChain(g *gatherer, dst []part, blocks [][]byte, last slab.Pos, ordered bool) []part {
 	from := len(dst)
 	for last != 0 {
 		var p part
@@ -126,12 +127,12 @@ func appendChain(g *gatherer, dst []part, blocks [][]byte, last slabPos, ordered
 
 // readRecord reads the chunk at a position, and returns the position of the previous one in
 // the chain.
-func readRecord(blocks [][]byte, at slabPos, c *chunk.Chunk) (before slabPos) {
-	b := at.from(blocks)
+func readRecord(blocks [][]byte, at slab.Pos, c *chunk.Chunk) (before slab.Pos) {
+	b := at.From(blocks)
 	head := b[0]
 	b = b[1:]
 	if head&recordLinked != 0 {
-		before = slabPos(binary.LittleEndian.Uint32(b))
+		before = slab.Pos(binary.LittleEndian.Uint32(b))
 		b = b[linkBytes:]
 	}
 	c.Kind, c.Times, c.Starts = chunk.Kind(head&recordKindMask), nil, nil
@@ -140,7 +141,7 @@ func readRecord(blocks [][]byte, at slabPos, c *chunk.Chunk) (before slabPos) {
 		c.Values, _ = wire.CutBytes(b)
 		return before
 	}
-	times := readSpan(slabPos(binary.LittleEndian.Uint32(b)).from(blocks), c)
+	times := readSpan(slab.Pos(binary.LittleEndian.Uint32(b)).From(blocks), c)
 	c.Times, _ = wire.CutBytes(times)
 	b = b[linkBytes:]
 	if head&recordStarted != 0 {
@@ -154,19 +155,8 @@ func readRecord(blocks [][]byte, at slabPos, c *chunk.Chunk) (before slabPos) {
 
 func readSpan(b []byte, c *chunk.Chunk) []byte {
 	mint := int64(binary.LittleEndian.Uint64(b))
-	rows, at := ownUvarint(b, 8)
-	span, at := ownUvarint(b, at)
+	rows, at := slab.Uvarint(b, 8)
+	span, at := slab.Uvarint(b, at)
 	c.Rows, c.MinTime, c.MaxTime = int(rows), mint, mint+int64(span)
 	return b[at:]
-}
-
-// ownUvarint reads a number that this process has written, and that therefore needs no checks.
-func ownUvarint(b []byte, at int) (u uint64, next int) {
-	for shift := 0; ; shift += 7 {
-		c := b[at]
-		u |= uint64(c&0x7f) << (shift & 63)
-		if at++; c < 0x80 {
-			return u, at
-		}
-	}
 }

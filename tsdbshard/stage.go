@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 const (
@@ -76,11 +77,11 @@ func (k stageKind) bytes(rows int) int { return stageHeadBytes + rows*k.rowBytes
 
 // stageIn returns the stage of a row that has one; blocks are those of its memcache.
 func (r *memRow) stageIn(blocks [][]byte) stage {
-	return stage{data: r.stage.from(blocks), stageShape: r.staged}
+	return stage{data: r.stage.From(blocks), stageShape: r.staged}
 }
 
-func (s stage) lastRun() slabPos { return slabPos(binary.LittleEndian.Uint32(s.data)) }
-func (s stage) base() int64      { return int64(binary.LittleEndian.Uint64(s.data[linkBytes:])) }
+func (s stage) lastRun() slab.Pos { return slab.Pos(binary.LittleEndian.Uint32(s.data)) }
+func (s stage) base() int64       { return int64(binary.LittleEndian.Uint64(s.data[linkBytes:])) }
 
 // row returns the bytes from a row on.
 func (s stage) row(i int) []byte { return s.data[s.kind.bytes(i):] }
@@ -127,8 +128,8 @@ type stagedSample struct {
 }
 
 // histogram returns where the bytes of a staged histogram are.
-func (s stagedSample) histogram() (at slabPos, length int) {
-	return slabPos(s.value), int(s.value >> 32)
+func (s stagedSample) histogram() (at slab.Pos, length int) {
+	return slab.Pos(s.value), int(s.value >> 32)
 }
 
 // sorted returns the samples of a closed range of time in ascending order. They are a part of buf.
@@ -159,7 +160,7 @@ func (k stageKind) appendSamples(dst []sample, staged []stagedSample, blocks [][
 			continue
 		}
 		at, length := s.histogram()
-		h, fh, err := wire.DecodeHistogram(at.from(blocks)[:length])
+		h, fh, err := wire.DecodeHistogram(at.From(blocks)[:length])
 		if err != nil {
 			return nil, err
 		}

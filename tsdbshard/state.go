@@ -68,7 +68,7 @@ func (c *frozenCache) appendParts(g *gatherer, dst []part, ref uint32, gone tomb
 		return dst, nil
 	}
 	from := len(dst)
-	dst, err := img.appendParts(g, dst, c.room.blocks)
+	dst, err := img.appendParts(g, dst, c.room.Blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (st *state) freezeLive() {
 // makeRoom replaces the live memcache if its positions are about to run out. It may be called
 // within a write entry: no tombstone has that index, so the same ones mask both memcaches.
 func (st *state) makeRoom() {
-	if st.live.room.full() {
+	if st.live.room.Full() {
 		st.freezeLive()
 	}
 }
@@ -132,8 +132,8 @@ func (st *state) setMetadata(tn *tenant, m wire.Metadata) bool {
 	if known && old == m {
 		return false
 	}
-	if st.table.slab.beside += metadataBytes(m); known {
-		st.table.slab.beside -= metadataBytes(old)
+	if st.table.slab.Beside += metadataBytes(m); known {
+		st.table.slab.Beside -= metadataBytes(old)
 	} else {
 		st.table.familyBytes += int64(len(m.Family))
 	}

@@ -47,14 +47,14 @@ func (r *steadyReader) ofParts(parts []part) *kernel.Columns {
 func (r *steadyReader) ofLive(parts []part, blocks [][]byte, records []floatRecord, row *memRow) *kernel.Columns {
 	var first []byte
 	if len(records) > 0 {
-		first = records[0].values.bytes(blocks)
+		first = records[0].values.Bytes(blocks)
 	}
 	if !r.begin(first) || !r.addParts(parts) {
 		return nil
 	}
 	for i := len(records) - 1; i >= 0; i-- {
-		c := chunk.Chunk{Values: records[i].values.bytes(blocks)}
-		if c.Times, _ = wire.CutBytes(readSpan(records[i].times.from(blocks), &c)); !r.addChunk(&c) {
+		c := chunk.Chunk{Values: records[i].values.Bytes(blocks)}
+		if c.Times, _ = wire.CutBytes(readSpan(records[i].times.From(blocks), &c)); !r.addChunk(&c) {
 			return nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
 // Rows of series are stored in pages. So the table grows without moving rows that
@@ -43,7 +44,7 @@ type tableRow struct {
 	time   int64
 	bits   uint64
 	check  wire.RefCheck // never changes
-	labels slabPos       // uvarint tenant, uvarint count, uvarint label numbers; never changes
+	labels slab.Pos      // uvarint tenant, uvarint count, uvarint label numbers; never changes
 	flags  uint32        // tenant << rowTenantShift | rowStarted | kind
 }
 
@@ -68,7 +69,7 @@ const hashMultiplier = 0x9e3779b97f4a7c15
 type table struct {
 	key    wire.IndexKey // for index
 	seed   maphash.Seed  // for labels
-	slab   slab          // labels, lists
+	slab   slab.Slab     // labels, lists
 	index  hashindex.Index
 	labels labelTable
 	rows   []*[pageRows]tableRow
@@ -175,7 +176,7 @@ func (t *table) setStart(ref uint32, start int64) {
 	page := &t.starts[ref>>pageBits]
 	if *page == nil {
 		*page = new([pageRows]int64)
-		t.slab.beside += startsPageBytes
+		t.slab.Beside += startsPageBytes
 	}
 	(*page)[ref&pageMask] = start
 }
@@ -231,14 +232,14 @@ func (t *table) defineHashed(tn *tenant, canonical []byte, hash uint32) (ref uin
 func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	ref = t.next
 	// Leaders reject new series long before this; see Capacity.
-	if ref > uint32(wire.MaxSeriesRef) || t.slab.full() || len(t.tenants) > maxTenants {
+	if ref > uint32(wire.MaxSeriesRef) || t.slab.Full() || len(t.tenants) > maxTenants {
 		return 0, fmt.Errorf("define series %d: %w", ref, errTableFull)
 	}
 	if !t.labels.intern(t.seed, tn, canonical, ref) {
 		return 0, fmt.Errorf("%w: series %d: %w", ErrDamaged, ref, wire.CheckLabels(canonical))
 	}
 	t.record = t.labels.last.appendRecord(t.record[:0])
-	at, _ := t.slab.add(t.record)
+	at, _ := t.slab.Add(t.record)
 	if int(ref>>pageBits) == len(t.rows) {
 		t.rows = append(t.rows, new([pageRows]tableRow))
 	}

@@ -67,7 +67,7 @@ func (s *Shard) viewLocked() *View {
 	v := &View{
 		shard: s, st: st, applied: st.applied, bounds: st.bounds, memo: st.memo,
 		catalog: st.table.catalog(), files: st.files, frozen: st.frozen, tombstones: st.tombstones, forgotten: st.forgotten,
-		live: st.live, liveChunks: st.live.room.blocks, liveExemplars: st.live.exemplarRefs,
+		live: st.live, liveChunks: st.live.room.Blocks, liveExemplars: st.live.exemplarRefs,
 		epoch: st.epoch, tenants: make(map[*tenant]tenantInfo),
 	}
 	retainAll(v.files)
