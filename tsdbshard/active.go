@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 )
 
 // rowsPerLock is the number of rows that are counted under one lock, so that writes never
@@ -96,17 +97,17 @@ func (a activity) of(row *tableRow) bool {
 // SeriesOfMetric returns the number of a tenant's active series with a metric name at a
 // time (ms). At math.MinInt64, all series count.
 func (s *Shard) SeriesOfMetric(id quorate.TenantID, metric string, now int64) int {
-	series := s.listOf(id, func(t *table, tn *tenant) idList { return t.seriesOfMetric(tn, metric) })
+	series := s.listOf(id, func(t *table, tn *tenant) idlist.Snapshot { return t.seriesOfMetric(tn, metric) })
 	if now == math.MinInt64 {
-		return series.count()
+		return series.Count()
 	}
 	return s.activeIn(series, now)
 }
 
 // activeIn counts the series of a list that are active at a time (ms).
-func (s *Shard) activeIn(series idList, now int64) (n int) {
-	refs := series.runs()
-	for more := refs.next(); more; {
+func (s *Shard) activeIn(series idlist.Snapshot, now int64) (n int) {
+	refs := series.Runs()
+	for more := refs.Next(); more; {
 		var some int
 		some, more = s.countActive(&refs, now)
 		n += some
@@ -115,30 +116,32 @@ func (s *Shard) activeIn(series idList, now int64) (n int) {
 }
 
 // listOf takes a list of a tenant's series under the lock.
-func (s *Shard) listOf(id quorate.TenantID, take func(*table, *tenant) idList) idList {
+func (s *Shard) listOf(id quorate.TenantID, take func(*table, *tenant) idlist.Snapshot) idlist.Snapshot {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil { // closed
-		return idList{}
+		return idlist.Snapshot{}
 	}
 	if tn := s.st.table.byID[id]; tn != nil {
 		return take(s.st.table, tn)
 	}
-	return idList{}
+	return idlist.Snapshot{}
 }
 
-func (t *table) seriesOfTenant(tn *tenant) idList { return tn.series.snapshot(&t.slab, t.next) }
+func (t *table) seriesOfTenant(tn *tenant) idlist.Snapshot {
+	return tn.series.Snapshot(&t.slab, t.next)
+}
 
-func (t *table) seriesOfMetric(tn *tenant, metric string) idList {
+func (t *table) seriesOfMetric(tn *tenant, metric string) idlist.Snapshot {
 	if id, known := t.labels.lookup(t.seed, tn, labels.MetricName, metric); known {
-		return t.labels.snapshot(&t.labels.row(id).series, t.next)
+		return t.labels.Snapshot(&t.labels.row(id).series, t.next)
 	}
-	return idList{}
+	return idlist.Snapshot{}
 }
 
 // countActive counts the active series in the current run of refs and some further ones, and
 // reports whether there are more.
-func (s *Shard) countActive(refs *runCursor, now int64) (n int, more bool) {
+func (s *Shard) countActive(refs *idlist.Cursor, now int64) (n int, more bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil {
@@ -146,10 +149,10 @@ func (s *Shard) countActive(refs *runCursor, now int64) (n int, more bool) {
 	}
 	at := s.st.activity(now)
 	for rows := 0; rows < rowsPerLock; rows++ {
-		if at.of(s.st.table.row(refs.start)) {
+		if at.of(s.st.table.row(refs.Start)) {
 			n++
 		}
-		if refs.start++; refs.start == refs.end && !refs.next() {
+		if refs.Start++; refs.Start == refs.End && !refs.Next() {
 			return n, false
 		}
 	}

@@ -188,10 +188,10 @@ func (v *View) canonicalOrder() (refs []uint32, tenants []*tenant) {
 	for _, id := range v.tenantIDs() {
 		v.shard.mu.RLock()
 		t := v.st.table
-		own, from := t.byID[id].series.snapshot(&t.slab, v.next), len(refs)
+		own, from := t.byID[id].series.Snapshot(&t.slab, v.next), len(refs)
 		tenants = t.tenants // append-only
 		v.shard.mu.RUnlock()
-		refs = own.appendAll(refs)
+		refs = own.AppendAll(refs)
 		v.sort(refs[from:]) // a seal frees memory and has its own, so it does not wait for Config.LargeSorts
 	}
 	return refs, tenants

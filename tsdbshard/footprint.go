@@ -23,8 +23,6 @@ const (
 	seriesPageBytes = int64(unsafe.Sizeof([pageRows]tableRow{}))
 	startsPageBytes = int64(unsafe.Sizeof([pageRows]int64{}))
 	labelPageBytes  = int64(unsafe.Sizeof([labelPageRows]labelRow{}))
-	longListBytes   = int64(unsafe.Sizeof(longList{})) + 16
-	listBlockSize   = int64(unsafe.Sizeof(listBlock{}))
 	// nameBytes, tenantBytes and familyBytes include an entry of a map.
 	nameBytes   = int64(unsafe.Sizeof(labelName{})) + 64
 	tenantBytes = int64(unsafe.Sizeof(tenant{})) + 320
@@ -65,7 +63,7 @@ func (t *table) footprint() Footprint {
 	return Footprint{
 		Series: series,
 		IndexBytes: t.slab.Bytes + t.slab.Beside + t.index.Bytes() + l.index.Bytes() +
-			int64(len(t.rows))*(seriesPageBytes+lifetimePageBytes) + int64(len(l.pages))*labelPageBytes + int64(len(l.long))*longListBytes +
+			int64(len(t.rows))*(seriesPageBytes+lifetimePageBytes) + int64(len(l.pages))*labelPageBytes + l.LongBytes() +
 			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
 		SealBytes: max(series*sortBytesPerSeries, series*sealBytesPerSeries+t.postings*sealBytesPerPosting) + int64(l.next)*sealBytesPerLabel,
 	}

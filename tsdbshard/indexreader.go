@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 )
 
 const (
@@ -56,10 +57,10 @@ func (r *indexReader) locked(f func(t *table, tn *tenant)) {
 
 // values returns the labels of a name that the view shows, in the order of their first
 // series.
-func (r *indexReader) values(name string) (values idList) {
+func (r *indexReader) values(name string) (values idlist.Snapshot) {
 	r.locked(func(t *table, tn *tenant) {
 		if n, ok := tn.names[name]; ok {
-			values = t.labels.names[n].values.snapshot(&t.slab, r.tv.view.nextLabel)
+			values = t.labels.names[n].values.Snapshot(&t.slab, r.tv.view.nextLabel)
 		}
 	})
 	return values
@@ -70,14 +71,14 @@ const listsAtOnce = 256
 
 // lists calls f with the series list of each label. It takes the lists in batches, so
 // that Apply does not wait for a million of them and the memory is bounded.
-func (r *indexReader) lists(ids []uint32, f func(i int, l *idList) error) error {
+func (r *indexReader) lists(ids []uint32, f func(i int, l *idlist.Snapshot) error) error {
 	v := r.tv.view
-	batch := make([]idList, min(len(ids), listsAtOnce))
+	batch := make([]idlist.Snapshot, min(len(ids), listsAtOnce))
 	for from := 0; from < len(ids); from += listsAtOnce {
 		part := ids[from:min(from+listsAtOnce, len(ids))]
 		r.locked(func(t *table, _ *tenant) {
 			for i, id := range part {
-				batch[i] = t.labels.snapshot(&t.labels.row(id).series, v.next)
+				batch[i] = t.labels.Snapshot(&t.labels.row(id).series, v.next)
 			}
 		})
 		for i := range part {
@@ -108,8 +109,8 @@ func (r *indexReader) Symbols() index.StringIter {
 		name := r.tv.view.names[n].text
 		symbols = append(symbols, name)
 		values := r.values(name)
-		for c := values.runs(); c.next(); {
-			for id := c.start; id < c.end; id++ {
+		for c := values.Runs(); c.Next(); {
+			for id := c.Start; id < c.End; id++ {
 				symbols = append(symbols, r.tv.view.value(id))
 			}
 		}

@@ -77,7 +77,7 @@ func (t *labelTable) intern(seed maphash.Seed, tn *tenant, canonical []byte, ref
 			id = t.add(hash, tn, name, value)
 		}
 		row, l := t.row(id), &labels[i]
-		l.name, l.bytes, l.id, l.runEnd = t.names[row.name].text, bytes, id, t.append(&row.series, ref)
+		l.name, l.bytes, l.id, l.runEnd = t.names[row.name].text, bytes, id, t.Append(&row.series, ref)
 		l.encoded[7] = byte(binary.PutUvarint(l.encoded[:], uint64(id)))
 		rest = rest[bytes:]
 	}
@@ -95,7 +95,7 @@ func (t *labelTable) repeat(labels []lastLabel, within int, ref uint32) (n, byte
 		if bytes += l.bytes; l.runEnd != nil {
 			*l.runEnd++
 		} else {
-			l.runEnd = t.append(&t.row(l.id).series, ref)
+			l.runEnd = t.Append(&t.row(l.id).series, ref)
 		}
 	}
 	return n, bytes

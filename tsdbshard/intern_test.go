@@ -36,8 +36,8 @@ func TestSimilarSeriesGetTheirOwnLabelsAndLists(t *testing.T) {
 		}
 	}
 	for id, want := range lists {
-		list := all.labels.snapshot(&all.labels.row(id).series, all.next+1)
-		require.Equal(t, want, list.appendAll(nil))
+		list := all.labels.Snapshot(&all.labels.row(id).series, all.next+1)
+		require.Equal(t, want, list.AppendAll(nil))
 	}
 }
 

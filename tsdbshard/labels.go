@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
@@ -22,7 +23,7 @@ const (
 // Tenants do not share labels, although many have the same. Each tenant needs a list
 // per label anyway, and one number then identifies the list, the name and the value.
 type labelTable struct {
-	idLists
+	idlist.Store
 
 	index hashindex.Index
 	pages []*[labelPageRows]labelRow
@@ -37,14 +38,14 @@ type labelTable struct {
 type labelRow struct {
 	value  slab.Pos // uvarint length, bytes
 	name   uint32   // number of the label's name
-	series listHead
+	series idlist.Head
 }
 
 // labelName is one label name of one tenant.
 type labelName struct {
 	tenant uint32 // index into the table's tenants
 	text   string
-	values longList // the numbers of the name's labels
+	values idlist.Long // the numbers of the name's labels
 }
 
 func (t *labelTable) row(id uint32) *labelRow {
@@ -60,7 +61,7 @@ func labelHash(seed maphash.Seed, tenant uint32, encoded []byte) uint32 {
 func (t *labelTable) is(id, tenant uint32, name, value []byte) bool {
 	row := t.row(id)
 	n := t.names[row.name]
-	return string(row.value.Bytes(t.slab.Blocks)) == string(value) && n.text == string(name) && n.tenant == tenant
+	return string(row.value.Bytes(t.Slab.Blocks)) == string(value) && n.text == string(name) && n.tenant == tenant
 }
 
 // find returns the number of a label.
@@ -79,7 +80,7 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 	n, ok := tn.names[string(name)]
 	if !ok {
 		n = uint32(len(t.names))
-		_, text := t.slab.Add(name)
+		_, text := t.Slab.Add(name)
 		t.names = append(t.names, &labelName{tenant: tn.index, text: slab.Text(text)})
 		tn.names[slab.Text(text)] = n
 		t.nameBytes += int64(len(name))
@@ -89,8 +90,8 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 	if int(id>>labelPageBits) == len(t.pages) {
 		t.pages = append(t.pages, new([labelPageRows]labelRow))
 	}
-	*t.row(id) = labelRow{value: t.slab.AddBytes(value), name: n}
-	t.names[n].values.append(t.slab, id)
+	*t.row(id) = labelRow{value: t.Slab.AddBytes(value), name: n}
+	t.names[n].values.Append(t.Slab, id)
 	t.index.Insert(hash, id)
 	return id
 }

@@ -74,7 +74,7 @@ func TestTheTableIsAMapOfLabels(t *testing.T) {
 	}
 	for id, refs := range byTenant {
 		tn := table.byID[id]
-		require.Equal(t, refs, walk(postingsOf(ptr(tn.series.snapshot(&table.slab, c.next)))))
+		require.Equal(t, refs, ptr(tn.series.Snapshot(&table.slab, c.next)).AppendAll(nil))
 		want := slices.Clone(refs)
 		slices.SortFunc(want, func(a, b uint32) int { return labels.Compare(c.labelSet(a), c.labelSet(b)) })
 		for _, n := range []int{0, 1, 2, 5, len(refs)} {
@@ -108,12 +108,12 @@ func TestLabelsHaveTheirSeries(t *testing.T) {
 	found := 0
 	for _, tn := range table.tenants {
 		for name, n := range tn.names {
-			values := table.labels.names[n].values.snapshot(&table.slab, table.labels.next)
-			for _, id := range values.appendAll(nil) {
+			values := table.labels.names[n].values.Snapshot(&table.slab, table.labels.next)
+			for _, id := range values.AppendAll(nil) {
 				c := table.catalog()
 				require.Equal(t, name, c.name(id))
-				list := table.labels.snapshot(&table.labels.row(id).series, table.next)
-				require.Equal(t, want[fmt.Sprintf("%d %s=%s", tn.id, name, c.value(id))], walk(postingsOf(&list)))
+				list := table.labels.Snapshot(&table.labels.row(id).series, table.next)
+				require.Equal(t, want[fmt.Sprintf("%d %s=%s", tn.id, name, c.value(id))], list.AppendAll(nil))
 				again, ok := table.labels.lookup(table.seed, tn, name, c.value(id))
 				require.True(t, ok)
 				require.Equal(t, id, again)

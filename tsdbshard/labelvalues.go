@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 )
 
 // smallest keeps the smallest of the distinct strings that it is given, in memory for twice
@@ -89,9 +90,9 @@ func (r *indexReader) matchingValues(ctx context.Context, name string, matchers 
 func (r *indexReader) valuesOf(ctx context.Context, series selection.Set, name string) (found []uint32, err error) {
 	list := r.values(name)
 	if uint64(series.Count()) == r.tv.info.series {
-		return list.appendAll(nil), nil
+		return list.AppendAll(nil), nil
 	}
-	count := list.count()
+	count := list.Count()
 	if count > listsAtOnce {
 		found, series = r.valuesOfRuns(series, name, count)
 	}
@@ -105,9 +106,9 @@ func (r *indexReader) valuesOf(ctx context.Context, series selection.Set, name s
 			return nil
 		})
 	} else {
-		all := list.appendAll(nil)
-		err = r.lists(all, func(i int, l *idList) error {
-			if l.overlaps(series) {
+		all := list.AppendAll(nil)
+		err = r.lists(all, func(i int, l *idlist.Snapshot) error {
+			if l.Overlaps(series) {
 				found = append(found, all[i])
 			}
 			return ctx.Err()
@@ -133,14 +134,14 @@ func (r *indexReader) valuesOfRuns(series selection.Set, name string, maxRuns in
 		if !has {
 			break
 		}
-		var list idList
-		r.locked(func(t *table, _ *tenant) { list = t.labels.snapshot(&t.labels.row(id).series, v.next) })
-		run := list.runs()
-		run.seek(ref)
-		for i := 0; i < len(series) && series[i].Start < run.end; i++ {
-			done += int(min(series[i].End, run.end) - max(series[i].Start, ref))
+		var list idlist.Snapshot
+		r.locked(func(t *table, _ *tenant) { list = t.labels.Snapshot(&t.labels.row(id).series, v.next) })
+		run := list.Runs()
+		run.Seek(ref)
+		for i := 0; i < len(series) && series[i].Start < run.End; i++ {
+			done += int(min(series[i].End, run.End) - max(series[i].Start, ref))
 		}
-		found, ref, series = append(found, id), run.end, series.Seek(run.end)
+		found, ref, series = append(found, id), run.End, series.Seek(run.End)
 	}
 	_, rest = series.Split(ref)
 	return found, rest
@@ -173,16 +174,16 @@ func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matche
 func (r *indexReader) anyHas(ctx context.Context, series selection.Set, name string) (found bool) {
 	values := r.values(name)
 	var ids []uint32
-	for end, size := min(values.end, values.cut), uint32(1); end > 0 && !found && ctx.Err() == nil; size = min(8*size, 1<<16) {
+	for end, size := values.Limit(), uint32(1); end > 0 && !found && ctx.Err() == nil; size = min(8*size, 1<<16) {
 		start := end - min(size, end)
-		values.eachRunIn(selection.Range(start, end), func(id, runEnd uint32) bool {
+		values.EachRunIn(selection.Range(start, end), func(id, runEnd uint32) bool {
 			for ; id < runEnd; id++ {
 				ids = append(ids, id)
 			}
 			return true
 		})
-		_ = r.lists(ids, func(_ int, l *idList) error { // it returns only our errors
-			found = found || l.overlaps(series)
+		_ = r.lists(ids, func(_ int, l *idlist.Snapshot) error { // it returns only our errors
+			found = found || l.Overlaps(series)
 			return nil
 		})
 		ids, end = ids[:0], start

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 )
 
 // selectSealed returns the live series of a sealed tenant that match, by their refs in its index.
@@ -34,9 +35,9 @@ func (r *indexReader) Info() selection.Info {
 
 // Own implements selection.Index.
 func (r *indexReader) Own(series selection.Set) (own selection.Set) {
-	var list idList
-	r.locked(func(t *table, tn *tenant) { list = tn.series.snapshot(&t.slab, r.tv.view.next) })
-	list.eachRunIn(series, func(start, end uint32) bool {
+	var list idlist.Snapshot
+	r.locked(func(t *table, tn *tenant) { list = tn.series.Snapshot(&t.slab, r.tv.view.next) })
+	list.EachRunIn(series, func(start, end uint32) bool {
 		own = own.Append(start, end)
 		return true
 	})
@@ -50,8 +51,8 @@ func (r *indexReader) Lookup(name string, values []string) (ids []uint32, series
 		r.locked(func(t *table, tn *tenant) {
 			for _, value := range some {
 				if id, ok := t.labels.lookup(t.seed, tn, name, value); ok && id < v.nextLabel {
-					list := t.labels.snapshot(&t.labels.row(id).series, v.next)
-					ids, series = append(ids, id), series+list.count()
+					list := t.labels.Snapshot(&t.labels.row(id).series, v.next)
+					ids, series = append(ids, id), series+list.Count()
 				}
 			}
 		})
@@ -68,8 +69,8 @@ func (r *indexReader) SeriesOf(ctx context.Context, ids []uint32, within selecti
 		return nil, nil
 	}
 	union := selection.NewUnion(within)
-	err := r.lists(ids, func(_ int, l *idList) error {
-		l.eachRunIn(within, func(start, end uint32) bool {
+	err := r.lists(ids, func(_ int, l *idlist.Snapshot) error {
+		l.EachRunIn(within, func(start, end uint32) bool {
 			union.Add(start, end)
 			return true
 		})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 )
 
 // Stats returns the data of Prometheus' status/tsdb: the number of series, the time
@@ -24,12 +25,12 @@ func (tv *TenantView) Stats(label string, limit int) (*tsdb.Stats, error) {
 	for _, n := range r.nameNumbers() {
 		name := tv.view.names[n].text
 		values := r.values(name)
-		ids := values.appendAll(nil)
+		ids := values.AppendAll(nil)
 		s.IndexPostingStats.NumLabelPairs += len(ids)
 		names.Add(name, "", uint64(len(ids)))
 		size := uint64(0)
-		err := r.lists(ids, func(i int, l *idList) error {
-			value, series := tv.view.value(ids[i]), uint64(l.count())
+		err := r.lists(ids, func(i int, l *idlist.Snapshot) error {
+			value, series := tv.view.value(ids[i]), uint64(l.Count())
 			if name == label {
 				byValue.Add(value, "", series)
 			}
@@ -72,9 +73,9 @@ func (tv *TenantView) CountLabels(ctx context.Context, matchers []*labels.Matche
 		for _, n := range r.nameNumbers() {
 			name := v.names[n].text
 			values := r.values(name)
-			ids := values.appendAll(nil)
-			err := r.lists(ids, func(i int, l *idList) error {
-				visit(name, v.value(ids[i]), uint64(l.count()))
+			ids := values.AppendAll(nil)
+			err := r.lists(ids, func(i int, l *idlist.Snapshot) error {
+				visit(name, v.value(ids[i]), uint64(l.Count()))
 				return ctx.Err()
 			})
 			if err != nil {

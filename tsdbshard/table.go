@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
@@ -90,7 +91,7 @@ type tenant struct {
 	id     quorate.TenantID
 	index  uint32
 	names  map[string]uint32 // label names to their numbers in table.labels
-	series longList
+	series idlist.Long
 	// epoch is the state's epoch at the last change of info; see state.touchTenant.
 	epoch uint64
 	info  tenantInfo
@@ -110,7 +111,7 @@ func newTable() *table {
 	// Key and seed are random, so that nobody can choose labels that collide. They affect
 	// only where a series is looked up, never the result, so Apply stays deterministic.
 	t := &table{key: wire.NewIndexKey(), seed: maphash.MakeSeed(), byID: make(map[quorate.TenantID]*tenant)}
-	t.labels.slab = &t.slab
+	t.labels.Slab = &t.slab
 	return t
 }
 
@@ -245,7 +246,7 @@ func (t *table) add(tn *tenant, canonical []byte) (ref uint32, err error) {
 	}
 	check := wire.RefCheckOf(wire.SeriesRef(ref), wire.ShardHash(tn.id, canonical))
 	*t.row(ref) = tableRow{check: check, labels: at, flags: tn.index << rowTenantShift}
-	tn.series.append(&t.slab, ref)
+	tn.series.Append(&t.slab, ref)
 	t.postings += int64(len(t.labels.last.labels))
 	t.next++
 	return ref, nil

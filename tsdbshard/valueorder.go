@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
 )
 
 // scansPerSort is how often searches for prefixes scan all values of a name before one sorts them.
@@ -50,9 +51,9 @@ func (o *valueOrder) withPrefix(c *catalog, prefix string) []uint32 {
 }
 
 // extend returns the order of all labels of a list.
-func (o *valueOrder) extend(c *catalog, all *idList) *valueOrder {
+func (o *valueOrder) extend(c *catalog, all *idlist.Snapshot) *valueOrder {
 	byValue := func(a, b uint32) int { return strings.Compare(c.value(a), c.value(b)) }
-	later := all.appendAll(nil)[len(o.ids):]
+	later := all.AppendAll(nil)[len(o.ids):]
 	slices.SortFunc(later, byValue)
 	ids, older := make([]uint32, 0, len(o.ids)+len(later)), o.ids
 	for _, id := range later {
@@ -66,8 +67,8 @@ func (o *valueOrder) extend(c *catalog, all *idList) *valueOrder {
 func (r *indexReader) CountValues(of selection.Values) (int, error) {
 	all, order := r.values(of.Name), r.orderFor(of)
 	older := all
-	older.cut = order.next
-	n := all.count() - older.count()
+	older.Cut = order.next
+	n := all.Count() - older.Count()
 	for _, prefix := range of.Prefixes {
 		n += len(order.withPrefix(&r.tv.view.catalog, prefix))
 	}
@@ -77,7 +78,7 @@ func (r *indexReader) CountValues(of selection.Values) (int, error) {
 // EachValue implements selection.Index.
 func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit func(id uint32, value string)) error {
 	v, all, order := r.tv.view, r.values(of.Name), r.orderFor(of)
-	if n := all.count(); order.scanned.Add(int64(n-len(order.ids))) > int64(scansPerSort*n) {
+	if n := all.Count(); order.scanned.Add(int64(n-len(order.ids))) > int64(scansPerSort*n) {
 		// Other queries scan meanwhile, and for good if the longer order is too large for the memo.
 		order.scanned.Store(math.MinInt64)
 		order = order.extend(&v.catalog, &all)
@@ -96,7 +97,7 @@ func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit 
 			}
 		}
 	}
-	all.eachRunIn(selection.Range(order.next, v.nextLabel), func(id, end uint32) bool {
+	all.EachRunIn(selection.Range(order.next, v.nextLabel), func(id, end uint32) bool {
 		for id < end && next(id) {
 			id++
 		}

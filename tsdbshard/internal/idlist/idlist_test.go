@@ -1,4 +1,4 @@
-package tsdbshard
+package idlist
 
 import (
 	"fmt"
@@ -50,21 +50,21 @@ func TestListsAreWhatWasAppended(t *testing.T) {
 	for shape, next := range listShapes(rng) {
 		for _, n := range []int{0, 1, 2, 3, 5, 100, 3000} {
 			t.Run(fmt.Sprintf("%d of %s", n, shape), func(t *testing.T) {
-				s := idLists{slab: new(slab.Slab)}
+				s := Store{Slab: new(slab.Slab)}
 				var (
-					head  listHead
+					head  Head
 					all   []uint32
-					snaps []idList
+					snaps []Snapshot
 					want  [][]uint32
 				)
 				snap := func(cut uint32) {
 					k, _ := slices.BinarySearch(all, cut)
-					snaps, want = append(snaps, s.snapshot(&head, cut)), append(want, append([]uint32{}, all[:k]...))
+					snaps, want = append(snaps, s.Snapshot(&head, cut)), append(want, append([]uint32{}, all[:k]...))
 				}
 				snap(1 << 31)
 				for range n {
 					all = append(all, next())
-					s.append(&head, all[len(all)-1])
+					s.Append(&head, all[len(all)-1])
 					if n < 10 || rng.IntN(n/10) == 0 {
 						snap(1 << 31)
 						snap(all[len(all)-1])
@@ -74,8 +74,8 @@ func TestListsAreWhatWasAppended(t *testing.T) {
 				}
 				for i := range snaps {
 					require.Equal(t, want[i], walk(postingsOf(&snaps[i])))
-					require.Equal(t, len(want[i]), snaps[i].count())
-					require.Equal(t, want[i], snaps[i].appendAll([]uint32{}))
+					require.Equal(t, len(want[i]), snaps[i].Count())
+					require.Equal(t, want[i], snaps[i].AppendAll([]uint32{}))
 					checkRunsIn(t, rng, want[i], &snaps[i])
 					checkSeeks(t, rng, want[i], func() index.Postings { return postingsOf(&snaps[i]) })
 				}
@@ -115,10 +115,10 @@ func checkSeeks(t *testing.T, rng *rand.Rand, want []uint32, open func() index.P
 }
 
 // postingsOf returns all numbers of a list.
-func postingsOf(l *idList) index.Postings { return runsIn(l, selection.Range(0, 1<<32-1)).Postings() }
+func postingsOf(l *Snapshot) index.Postings { return runsIn(l, selection.Range(0, 1<<32-1)).Postings() }
 
-func runsIn(l *idList, within selection.Set) (runs selection.Set) {
-	l.eachRunIn(within, func(start, end uint32) bool {
+func runsIn(l *Snapshot, within selection.Set) (runs selection.Set) {
+	l.EachRunIn(within, func(start, end uint32) bool {
 		runs = runs.Append(start, end)
 		return true
 	})
@@ -126,7 +126,7 @@ func runsIn(l *idList, within selection.Set) (runs selection.Set) {
 }
 
 // checkRunsIn intersects a list with runs that lie near and far apart.
-func checkRunsIn(t *testing.T, rng *rand.Rand, all []uint32, l *idList) {
+func checkRunsIn(t *testing.T, rng *rand.Rand, all []uint32, l *Snapshot) {
 	t.Helper()
 	var within selection.Set
 	for end := uint32(0); len(within) < 50; {
@@ -137,3 +137,6 @@ func checkRunsIn(t *testing.T, rng *rand.Rand, all []uint32, l *idList) {
 	want := slices.DeleteFunc(slices.Clone(all), func(n uint32) bool { return !within.Overlaps(n, n+1) })
 	require.Equal(t, want, runsIn(l, within).Numbers(0))
 }
+
+// positionOf returns the position of a number in postings.
+func positionOf(id uint32) storage.SeriesRef { return storage.SeriesRef(id) + 1 }

@@ -1,9 +1,10 @@
-package tsdbshard
+package idlist
 
 import (
 	"encoding/binary"
 	"slices"
 	"sort"
+	"unsafe"
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
@@ -13,15 +14,21 @@ import (
 // decodes half a block on average, in 0.2 µs.
 const listBlockBytes = 192
 
-// listHead is an append-only list of ascending numbers. Its 12 bytes suffice for most
-// lists: one number, consecutive numbers, or any two. A longer list is in a longList.
+// Sizes for estimating memory.
+const (
+	longListBytes = int64(unsafe.Sizeof(Long{})) + 16
+	listBlockSize = int64(unsafe.Sizeof(listBlock{}))
+)
+
+// Head is an append-only list of ascending numbers. Its 12 bytes suffice for most
+// lists: one number, consecutive numbers, or any two. A longer list is in a Long.
 // The zero head is the empty list.
-type listHead struct {
+type Head struct {
 	first uint32
-	// last is the last number of a headRun or headPair. A list that moves to a longList
+	// last is the last number of a headRun or headPair. A list that moves to a Long
 	// does not change it.
 	last uint32
-	more uint32 // headRun, headPair, or the number of a longList plus headLong
+	more uint32 // headRun, headPair, or the number of a Long plus headLong
 }
 
 const (
@@ -31,13 +38,13 @@ const (
 	headLong
 )
 
-// longList stores a list as runs of consecutive numbers. The series of a scrape get
+// Long stores a list as runs of consecutive numbers. The series of a scrape get
 // consecutive refs, so they cost nothing in the lists of the labels that they all
 // share.
 //
 // Closed blocks are in a slab. The contents of blocks and open never change, so copies
 // of the slice headers together with the last run are a snapshot.
-type longList struct {
+type Long struct {
 	blocks     []listBlock
 	open       []byte // runs since the last block, see appendRun
 	openEnd    uint32 // end of the last run in open
@@ -52,18 +59,21 @@ type listBlock struct {
 	at    slab.Pos // uvarint length, runs
 }
 
-// idLists are lists of ascending numbers in shared memory.
-type idLists struct {
-	slab *slab.Slab
-	long []*longList
+// Store are lists of ascending numbers in shared memory.
+type Store struct {
+	Slab *slab.Slab
+	long []*Long
 }
 
-// append appends a number that is greater than all in the list. Until the next call, an increment of
+// LongBytes returns the memory of the store's long lists, without what the slab counts.
+func (s *Store) LongBytes() int64 { return int64(len(s.long)) * longListBytes }
+
+// Append appends a number that is greater than all in the list. Until the next call, an increment of
 // runEnd appends the next number, unless it is nil.
-func (s *idLists) append(h *listHead, id uint32) (runEnd *uint32) {
+func (s *Store) Append(h *Head, id uint32) (runEnd *uint32) {
 	switch h.more {
 	case headEmpty:
-		*h = listHead{first: id, last: id, more: headRun}
+		*h = Head{first: id, last: id, more: headRun}
 		return &h.last
 	case headRun:
 		if id == h.last+1 {
@@ -74,37 +84,38 @@ func (s *idLists) append(h *listHead, id uint32) (runEnd *uint32) {
 			h.last, h.more = id, headPair
 			return nil
 		}
-		s.goOn(h, &longList{start: h.first, end: h.last + 1})
+		s.goOn(h, &Long{start: h.first, end: h.last + 1})
 	case headPair:
-		l := &longList{start: h.first, end: h.first + 1}
-		l.append(s.slab, h.last)
+		l := &Long{start: h.first, end: h.first + 1}
+		l.Append(s.Slab, h.last)
 		s.goOn(h, l)
 	}
 	l := s.long[h.more-headLong]
-	l.append(s.slab, id)
+	l.Append(s.Slab, id)
 	return &l.end
 }
 
-func (s *idLists) goOn(h *listHead, l *longList) {
+func (s *Store) goOn(h *Head, l *Long) {
 	h.more = headLong + uint32(len(s.long))
 	s.long = append(s.long, l)
 }
 
-// snapshot returns the list of the numbers below cut. The memory it refers to never
+// Snapshot returns the list of the numbers below cut. The memory it refers to never
 // changes.
-func (s *idLists) snapshot(h *listHead, cut uint32) idList {
+func (s *Store) Snapshot(h *Head, cut uint32) Snapshot {
 	switch h.more {
 	case headEmpty:
-		return idList{}
+		return Snapshot{}
 	case headRun:
-		return idList{start: h.first, end: h.last + 1, cut: cut}
+		return Snapshot{start: h.first, end: h.last + 1, Cut: cut}
 	case headPair:
-		return idList{single: true, first: h.first, start: h.last, end: h.last + 1, total: 1, cut: cut}
+		return Snapshot{single: true, first: h.first, start: h.last, end: h.last + 1, total: 1, Cut: cut}
 	}
-	return s.long[h.more-headLong].snapshot(s.slab, cut)
+	return s.long[h.more-headLong].Snapshot(s.Slab, cut)
 }
 
-func (l *longList) append(s *slab.Slab, id uint32) {
+// Append appends a number that is greater than all in the list.
+func (l *Long) Append(s *slab.Slab, id uint32) {
 	if id == l.end && l.start < l.end {
 		l.end++
 		return
@@ -116,10 +127,10 @@ func (l *longList) append(s *slab.Slab, id uint32) {
 }
 
 // bytes returns the memory of the list's slices.
-func (l *longList) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.blocks))*listBlockSize }
+func (l *Long) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.blocks))*listBlockSize }
 
 // closeRun moves the last run to the open block.
-func (l *longList) closeRun(s *slab.Slab) {
+func (l *Long) closeRun(s *slab.Slab) {
 	n := l.end - l.start
 	room, open := cap(l.open), len(l.open)
 	l.open = appendRun(l.open, l.openEnd, l.start, n)
@@ -133,7 +144,7 @@ func (l *longList) closeRun(s *slab.Slab) {
 }
 
 // closeBlock moves the open block to the slab.
-func (l *longList) closeBlock(s *slab.Slab) {
+func (l *Long) closeBlock(s *slab.Slab) {
 	s.Beside -= l.bytes()
 	s.Due -= int64(len(l.open))
 	first, _, _, _ := cutRun(l.open, 0)
@@ -184,12 +195,13 @@ func cutRun(b []byte, before uint32) (start, end uint32, rest []byte, ok bool) {
 	return start, start + 2 + uint32(more), b[n:], true
 }
 
-func (l *longList) snapshot(s *slab.Slab, cut uint32) idList {
-	return idList{slab: s.Blocks, blocks: l.blocks, open: l.open, start: l.start, end: l.end, total: l.total, cut: cut}
+// Snapshot returns the list of the numbers below cut.
+func (l *Long) Snapshot(s *slab.Slab, cut uint32) Snapshot {
+	return Snapshot{slab: s.Blocks, blocks: l.blocks, open: l.open, start: l.start, end: l.end, total: l.total, Cut: cut}
 }
 
-// idList is a snapshot of a list.
-type idList struct {
+// Snapshot is a snapshot of a list.
+type Snapshot struct {
 	slab   [][]byte
 	blocks []listBlock
 	open   []byte
@@ -198,30 +210,33 @@ type idList struct {
 	first      uint32
 	start, end uint32 // the last run
 	total      uint32 // numbers before it
-	cut        uint32 // numbers from here on are not in the snapshot
+	Cut        uint32 // numbers from here on are not in the snapshot
 }
 
-// count returns how many numbers the snapshot has.
-func (l *idList) count() int {
-	if l.cut > l.start {
-		return int(l.total + min(l.end, l.cut) - l.start)
+// Limit returns a number above all in the snapshot.
+func (l *Snapshot) Limit() uint32 { return min(l.end, l.Cut) }
+
+// Count returns how many numbers the snapshot has.
+func (l *Snapshot) Count() int {
+	if l.Cut > l.start {
+		return int(l.total + min(l.end, l.Cut) - l.start)
 	}
 	// Blocks that end below the cut need not be decoded.
-	c := l.runs()
+	c := l.Runs()
 	n := 0
-	if i := sort.Search(len(l.blocks), func(i int) bool { return l.blocks[i].first >= l.cut }); i > 1 {
+	if i := sort.Search(len(l.blocks), func(i int) bool { return l.blocks[i].first >= l.Cut }); i > 1 {
 		n = int(l.blocks[i-2].upTo)
 		c.stage = i - 1
 	}
-	for c.next() {
-		n += int(c.end - c.start)
+	for c.Next() {
+		n += int(c.End - c.Start)
 	}
 	return n
 }
 
-// runs returns a cursor before the snapshot's first run.
-func (l *idList) runs() runCursor {
-	c := runCursor{list: *l}
+// Runs returns a cursor before the snapshot's first run.
+func (l *Snapshot) Runs() Cursor {
+	c := Cursor{list: *l}
 	if l.single {
 		c.stage = stageSingle
 	}
@@ -230,33 +245,33 @@ func (l *idList) runs() runCursor {
 
 const stageSingle = -1
 
-// runCursor walks the runs of a snapshot.
-type runCursor struct {
-	list idList
+// Cursor walks the runs of a snapshot.
+type Cursor struct {
+	list Snapshot
 	// stage is the part that comes next: stageSingle, or a block, then the open block,
 	// the last run, and the end.
 	stage int
 	rest  []byte // rest of the current block
 	prior uint32 // end of the run before rest
 
-	start, end uint32 // the current run
+	Start, End uint32 // the current run
 }
 
-// next moves to the next run.
-func (c *runCursor) next() bool {
+// Next moves to the next run.
+func (c *Cursor) Next() bool {
 	for {
 		if len(c.rest) > 0 {
 			var ok bool
-			if c.start, c.end, c.rest, ok = cutRun(c.rest, c.prior); !ok {
+			if c.Start, c.End, c.rest, ok = cutRun(c.rest, c.prior); !ok {
 				return c.stop()
 			}
-			c.prior = c.end
+			c.prior = c.End
 			return c.bounded()
 		}
 		l := &c.list
 		switch at := c.stage - len(l.blocks); {
 		case c.stage == stageSingle:
-			c.start, c.end = l.first, l.first+1
+			c.Start, c.End = l.first, l.first+1
 			c.stage = len(l.blocks) + 1
 			return c.bounded()
 		case at < 0:
@@ -266,7 +281,7 @@ func (c *runCursor) next() bool {
 		case at == 0:
 			c.rest, c.prior = l.open, 0
 		case at == 1:
-			c.start, c.end = l.start, l.end
+			c.Start, c.End = l.start, l.end
 			c.stage++
 			return c.bounded()
 		default:
@@ -277,42 +292,42 @@ func (c *runCursor) next() bool {
 }
 
 // bounded cuts the run off at the snapshot's end.
-func (c *runCursor) bounded() bool {
-	if c.end > c.list.cut {
-		c.end = c.list.cut
+func (c *Cursor) bounded() bool {
+	if c.End > c.list.Cut {
+		c.End = c.list.Cut
 	}
-	if c.start >= c.end {
+	if c.Start >= c.End {
 		return c.stop()
 	}
 	return true
 }
 
-func (c *runCursor) stop() bool {
+func (c *Cursor) stop() bool {
 	c.stage, c.rest = len(c.list.blocks)+2, nil
-	c.start, c.end = 0, 0
+	c.Start, c.End = 0, 0
 	return false
 }
 
-// seek moves to the first run with a number at or past id, and cuts off the numbers
+// Seek moves to the first run with a number at or past id, and cuts off the numbers
 // before id.
-func (c *runCursor) seek(id uint32) bool {
-	if c.end <= id {
+func (c *Cursor) Seek(id uint32) bool {
+	if c.End <= id {
 		c.skip(id)
 		for {
-			if !c.next() {
+			if !c.Next() {
 				return false
 			}
-			if c.end > id {
+			if c.End > id {
 				break
 			}
 		}
 	}
-	c.start = max(c.start, id)
+	c.Start = max(c.Start, id)
 	return true
 }
 
 // skip skips blocks that end before id.
-func (c *runCursor) skip(id uint32) {
+func (c *Cursor) skip(id uint32) {
 	l := &c.list
 	if c.stage > len(l.blocks)+1 {
 		return
@@ -330,36 +345,36 @@ func (c *runCursor) skip(id uint32) {
 	}
 }
 
-// appendAll appends the snapshot's numbers to dst.
-func (l *idList) appendAll(dst []uint32) []uint32 {
-	dst = slices.Grow(dst, l.count())
-	for c := l.runs(); c.next(); {
-		for id := c.start; id < c.end; id++ {
+// AppendAll appends the snapshot's numbers to dst.
+func (l *Snapshot) AppendAll(dst []uint32) []uint32 {
+	dst = slices.Grow(dst, l.Count())
+	for c := l.Runs(); c.Next(); {
+		for id := c.Start; id < c.End; id++ {
 			dst = append(dst, id)
 		}
 	}
 	return dst
 }
 
-// eachRunIn yields the runs that the snapshot and a set have in common, until yield returns false.
-func (l *idList) eachRunIn(within selection.Set, yield func(start, end uint32) bool) {
-	for c := l.runs(); len(within) > 0 && c.seek(within[0].Start); {
+// EachRunIn yields the runs that the snapshot and a set have in common, until yield returns false.
+func (l *Snapshot) EachRunIn(within selection.Set, yield func(start, end uint32) bool) {
+	for c := l.Runs(); len(within) > 0 && c.Seek(within[0].Start); {
 		end := within[0].End
-		for c.end < end {
-			if !yield(c.start, c.end) || !c.next() {
+		for c.End < end {
+			if !yield(c.Start, c.End) || !c.Next() {
 				return
 			}
 		}
-		if c.start < end && !yield(c.start, end) {
+		if c.Start < end && !yield(c.Start, end) {
 			return
 		}
-		within = within[1:].Seek(c.start)
+		within = within[1:].Seek(c.Start)
 	}
 }
 
-// overlaps reports whether the snapshot has a number of a set.
-func (l *idList) overlaps(set selection.Set) (found bool) {
-	l.eachRunIn(set, func(_, _ uint32) bool {
+// Overlaps reports whether the snapshot has a number of a set.
+func (l *Snapshot) Overlaps(set selection.Set) (found bool) {
+	l.EachRunIn(set, func(_, _ uint32) bool {
 		found = true
 		return false
 	})
