@@ -184,15 +184,15 @@ func (v *View) tenantIDs() []quorate.TenantID {
 
 // canonicalOrder returns all refs by tenant and labels, and the tenants by their indexes.
 func (v *View) canonicalOrder() (refs []uint32, tenants []*tenant) {
-	refs = make([]uint32, 0, v.next)
+	refs = make([]uint32, 0, v.catalog.next)
 	for _, id := range v.tenantIDs() {
 		v.shard.mu.RLock()
 		t := v.st.table
-		own, from := t.byID[id].series.Snapshot(&t.slab, v.next), len(refs)
+		own, from := t.byID[id].series.Snapshot(&t.slab, v.catalog.next), len(refs)
 		tenants = t.tenants // append-only
 		v.shard.mu.RUnlock()
 		refs = own.AppendAll(refs)
-		v.sort(refs[from:]) // a seal frees memory and has its own, so it does not wait for Config.LargeSorts
+		v.catalog.sort(refs[from:]) // a seal frees memory and has its own, so it does not wait for Config.LargeSorts
 	}
 	return refs, tenants
 }
@@ -206,8 +206,8 @@ func (m *logicalMerger) ownSeries() error {
 	var live []image
 	for refs := range slices.Chunk(order, imagesAtOnce) {
 		live = v.liveImages(live[:0], refs)
-		for i, ids := range v.eachIDs(refs) {
-			if err := m.series(tenants[v.tenantOf(refs[i])].id, refs[i], ids, &live[i]); err != nil {
+		for i, ids := range v.catalog.eachIDs(refs) {
+			if err := m.series(tenants[v.catalog.tenantOf(refs[i])].id, refs[i], ids, &live[i]); err != nil {
 				return err
 			}
 		}
@@ -218,11 +218,11 @@ func (m *logicalMerger) ownSeries() error {
 // series sends the sink a series of the view, after those of the base that come before it. ids are its labels.
 func (m *logicalMerger) series(id quorate.TenantID, ref uint32, ids []uint32, live *image) (err error) {
 	v := m.src.View
-	v.prefetch(ids)
+	v.catalog.prefetch(ids)
 	m.canonical, m.values = m.canonical[:0], m.values[:0]
 	for _, label := range ids {
-		value := v.value(label)
-		m.canonical, m.values = wire.AppendLabel(m.canonical, v.name(label), value), append(m.values, value)
+		value := v.catalog.value(label)
+		m.canonical, m.values = wire.AppendLabel(m.canonical, v.catalog.name(label), value), append(m.values, value)
 	}
 	for m.base != nil && m.base.more && m.base.compare(id, m.canonical) < 0 {
 		if err := m.baseSeries(); err != nil {

@@ -124,7 +124,7 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	v.shard.mu.RUnlock()
 
 	d.hash.buf = binary.AppendUvarint(d.hash.buf, v.applied)
-	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.next))
+	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.catalog.next))
 	d.hash.buf = AppendBoundsCommand(d.hash.buf, v.bounds)
 	refs := v.refsOf(slice)
 	d.flushed = v.flushedRows(refs, d.g, func() error { return job.Yield(ctx) })
@@ -150,8 +150,8 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 
 // refsOf returns the series of a slice, in ascending order.
 func (v *View) refsOf(slice wire.Slice) (refs []uint32) {
-	for first := uint64(slice.Number) * sliceRun; first < uint64(v.next); first += uint64(slice.Of) * sliceRun {
-		for ref := first; ref < min(first+sliceRun, uint64(v.next)); ref++ {
+	for first := uint64(slice.Number) * sliceRun; first < uint64(v.catalog.next); first += uint64(slice.Of) * sliceRun {
+		for ref := first; ref < min(first+sliceRun, uint64(v.catalog.next)); ref++ {
 			refs = append(refs, uint32(ref))
 		}
 	}
@@ -185,7 +185,7 @@ func (d *digester) run(refs []uint32) error {
 
 func (d *digester) series(ref uint32, live *image) (err error) {
 	v, out := d.view, &d.out
-	out.tenant, out.labels = d.tenants[v.tenantOf(ref)].id, v.appendCanonical(out.labels[:0], ref)
+	out.tenant, out.labels = d.tenants[v.catalog.tenantOf(ref)].id, v.catalog.appendCanonical(out.labels[:0], ref)
 	gone := v.tombstones.of(ref)
 	if d.parts, d.exemplars, err = d.flushed.appendNext(d.parts[:0], d.exemplars[:0], gone); err != nil {
 		return err

@@ -257,7 +257,7 @@ func (f *frozenState) Published() {
 		// Only deletes have appended to it: a Freeze would have made f void. A part of the same
 		// array, even an empty one, would keep the flushed memcaches in memory.
 		st.frozen = append([]frozenCache(nil), st.frozen[len(f.src.frozen):]...)
-		st.filesNext = f.src.next
+		st.filesNext = f.src.catalog.next
 		f.file = nil // now owned by the state
 	}
 	st.tombstones = st.tombstones.needed(st.files, st.frozen)

@@ -60,7 +60,7 @@ func (r *indexReader) locked(f func(t *table, tn *tenant)) {
 func (r *indexReader) values(name string) (values idlist.Snapshot) {
 	r.locked(func(t *table, tn *tenant) {
 		if n, ok := tn.names[name]; ok {
-			values = t.labels.names[n].values.Snapshot(&t.slab, r.tv.view.nextLabel)
+			values = t.labels.names[n].values.Snapshot(&t.slab, r.tv.view.catalog.nextLabel)
 		}
 	})
 	return values
@@ -78,7 +78,7 @@ func (r *indexReader) lists(ids []uint32, f func(i int, l *idlist.Snapshot) erro
 		part := ids[from:min(from+listsAtOnce, len(ids))]
 		r.locked(func(t *table, _ *tenant) {
 			for i, id := range part {
-				batch[i] = t.labels.Snapshot(&t.labels.row(id).series, v.next)
+				batch[i] = t.labels.Snapshot(&t.labels.row(id).series, v.catalog.next)
 			}
 		})
 		for i := range part {
@@ -94,7 +94,7 @@ func (r *indexReader) lists(ids []uint32, f func(i int, l *idlist.Snapshot) erro
 func (r *indexReader) nameNumbers() (numbers []uint32) {
 	r.locked(func(_ *table, tn *tenant) {
 		for _, n := range tn.names {
-			if int(n) < len(r.tv.view.names) {
+			if int(n) < len(r.tv.view.catalog.names) {
 				numbers = append(numbers, n)
 			}
 		}
@@ -106,12 +106,12 @@ func (r *indexReader) nameNumbers() (numbers []uint32) {
 func (r *indexReader) Symbols() index.StringIter {
 	var symbols []string
 	for _, n := range r.nameNumbers() {
-		name := r.tv.view.names[n].text
+		name := r.tv.view.catalog.names[n].text
 		symbols = append(symbols, name)
 		values := r.values(name)
 		for c := values.Runs(); c.Next(); {
 			for id := c.Start; id < c.End; id++ {
-				symbols = append(symbols, r.tv.view.value(id))
+				symbols = append(symbols, r.tv.view.catalog.value(id))
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func (r *indexReader) Symbols() index.StringIter {
 // LabelNamesFor returns the label names of the series of a postings list, in order.
 func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]string, error) {
 	v := r.tv.view
-	seen := make([]bool, len(v.names))
+	seen := make([]bool, len(v.catalog.names))
 	names := []string{}
 	refs, all := make([]uint32, 0, 2*idsAtOnce), make([]uint32, 0, 32*idsAtOnce)
 	for more := p.Next(); more; refs, all = refs[:0], all[:0] {
@@ -136,13 +136,13 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 			}
 			refs = append(refs, ref)
 		}
-		for _, ids := range v.eachIDs(refs) {
+		for _, ids := range v.catalog.eachIDs(refs) {
 			all = append(all, ids...)
 		}
 		for _, id := range all { // a short loop, as in eachIDs
-			if n := v.label(id).name; !seen[n] {
+			if n := v.catalog.label(id).name; !seen[n] {
 				seen[n] = true
-				names = append(names, v.names[n].text)
+				names = append(names, v.catalog.names[n].text)
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 // Postings returns the series that have one of the values for a label.
 func (r *indexReader) Postings(ctx context.Context, name string, values ...string) (index.Postings, error) {
 	if all, _ := index.AllPostingsKey(); name == all && len(values) > 0 {
-		return r.Own(selection.Range(0, r.tv.view.next)).Postings(), nil
+		return r.Own(selection.Range(0, r.tv.view.catalog.next)).Postings(), nil
 	}
 	return selection.PostingsOfValues(ctx, r, name, values)
 }
@@ -173,7 +173,7 @@ func positionOf(ref uint32) storage.SeriesRef { return storage.SeriesRef(ref) + 
 
 // ref is the inverse of positionOf.
 func (r *indexReader) ref(position storage.SeriesRef) (uint32, error) {
-	if position == 0 || position > storage.SeriesRef(r.tv.view.next) {
+	if position == 0 || position > storage.SeriesRef(r.tv.view.catalog.next) {
 		return 0, fmt.Errorf("series %d: %w", position, storage.ErrNotFound)
 	}
 	return uint32(position - 1), nil
@@ -212,7 +212,7 @@ func (r *indexReader) ShardedPostings(p index.Postings, shardIndex, shardCount u
 	}
 	var kept []storage.SeriesRef
 	for _, ref := range refs {
-		if labels.StableHash(r.tv.view.labelSet(ref))%shardCount == shardIndex {
+		if labels.StableHash(r.tv.view.catalog.labelSet(ref))%shardCount == shardIndex {
 			kept = append(kept, positionOf(ref))
 		}
 	}
@@ -245,7 +245,7 @@ func (r *indexReader) Series(position storage.SeriesRef, builder *labels.Scratch
 	}
 	v := r.tv.view
 	builder.Reset()
-	v.addLabels(builder, ref)
+	v.catalog.addLabels(builder, ref)
 	if metas == nil {
 		return nil
 	}

@@ -45,9 +45,9 @@ func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints 
 	first := smallest{limit: limitOf(hints)}
 	first.values = make([]string, 0, min(len(ids), first.limit))
 	for some := range slices.Chunk(ids, listsAtOnce) {
-		r.tv.view.prefetch(some)
+		r.tv.view.catalog.prefetch(some)
 		for _, id := range some {
-			first.add(r.tv.view.value(id))
+			first.add(r.tv.view.catalog.value(id))
 		}
 	}
 	return first.sorted(), nil
@@ -61,7 +61,7 @@ func (r *indexReader) LabelValues(ctx context.Context, name string, hints *stora
 	}
 	values := make([]string, min(len(ids), limitOf(hints)))
 	for i := range values {
-		values[i] = r.tv.view.value(ids[i])
+		values[i] = r.tv.view.catalog.value(ids[i])
 	}
 	return values, nil
 }
@@ -126,16 +126,16 @@ func (r *indexReader) valuesOfRuns(series selection.Set, name string, maxRuns in
 	v, ref, done := r.tv.view, uint32(0), 0
 	for len(series) > 0 && len(found) < min(tries+done/shortRun, maxRuns) {
 		ref = max(ref, series[0].Start)
-		it, _ := v.ids(ref)
+		it, _ := v.catalog.ids(ref)
 		id, has := it.next()
-		for has && v.name(id) != name {
+		for has && v.catalog.name(id) != name {
 			id, has = it.next()
 		}
 		if !has {
 			break
 		}
 		var list idlist.Snapshot
-		r.locked(func(t *table, _ *tenant) { list = t.labels.Snapshot(&t.labels.row(id).series, v.next) })
+		r.locked(func(t *table, _ *tenant) { list = t.labels.Snapshot(&t.labels.row(id).series, v.catalog.next) })
 		run := list.Runs()
 		run.Seek(ref)
 		for i := 0; i < len(series) && series[i].Start < run.End; i++ {
@@ -161,7 +161,7 @@ func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matche
 		return names, nil
 	}
 	for _, n := range r.nameNumbers() {
-		if name := r.tv.view.names[n].text; r.anyHas(ctx, series, name) {
+		if name := r.tv.view.catalog.names[n].text; r.anyHas(ctx, series, name) {
 			names = append(names, name)
 		}
 	}

@@ -65,9 +65,9 @@ func (r *indexReader) hasRange() bool {
 func (r *indexReader) Scope(candidates int) (scope selection.Set) {
 	const groupsPerCandidate = 16 // take the same time
 	v := r.tv.view
-	groups := int((v.next + lifetimeGroup - 1) / lifetimeGroup)
+	groups := int((v.catalog.next + lifetimeGroup - 1) / lifetimeGroup)
 	if !r.hasRange() || candidates*groupsPerCandidate < groups {
-		return selection.Range(0, v.next)
+		return selection.Range(0, v.catalog.next)
 	}
 	r.loadedFiles() // extends the groups
 	r.locked(func(*table, *tenant) {
@@ -75,7 +75,7 @@ func (r *indexReader) Scope(candidates int) (scope selection.Set) {
 		scope = l.clock.Window(r.tv.mint, r.tv.maxt).AppendLive(nil, 0, l.groups[:groups])
 	})
 	for i, run := range scope {
-		scope[i] = selection.Run{Start: run.Start * lifetimeGroup, End: min(run.End*lifetimeGroup, v.next)}
+		scope[i] = selection.Run{Start: run.Start * lifetimeGroup, End: min(run.End*lifetimeGroup, v.catalog.next)}
 	}
 	return scope
 }
@@ -156,7 +156,7 @@ func (r *indexReader) loadedFiles() (files []*blockFile) {
 			defer v.shard.mu.Unlock()
 			l := &v.st.lifetimes
 			for _, p := range pages {
-				for g := p.FirstRef / lifetimeGroup; g*lifetimeGroup < min(p.EndRef, v.next); g++ {
+				for g := p.FirstRef / lifetimeGroup; g*lifetimeGroup < min(p.EndRef, v.catalog.next); g++ {
 					l.groups[g] = l.groups[g].Union(l.clock.Lifetime(p.MinTime, p.MaxTime))
 				}
 			}
@@ -194,7 +194,7 @@ func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series se
 		v.shard.mu.Lock()
 		l := &v.st.lifetimes
 		for _, row := range rows {
-			for ref := row.FirstRef; ref < min(row.EndRef, v.next); ref++ {
+			for ref := row.FirstRef; ref < min(row.EndRef, v.catalog.next); ref++ {
 				l.add(ref, l.clock.Lifetime(row.MinTime, row.MaxTime))
 			}
 		}

@@ -123,11 +123,11 @@ func (l *lister) list(b *listedBlock) error {
 func (l *lister) writeSome(refs []uint32, page *listing.Page) (written int) {
 	var ends [idsAtOnce]int
 	l.ids = l.ids[:0]
-	for i, ids := range l.view.eachIDs(refs) {
+	for i, ids := range l.view.catalog.eachIDs(refs) {
 		l.ids = append(l.ids, ids...)
 		ends[i] = len(l.ids)
 	}
-	l.view.prefetch(l.ids)
+	l.view.catalog.prefetch(l.ids)
 	for start := 0; written < len(refs) && !page.IsFull(); written++ {
 		l.write(l.ids[start:ends[written]], page)
 		start = ends[written]
@@ -144,7 +144,7 @@ func (l *lister) write(ids []uint32, page *listing.Page) {
 			page.Again(l.labels[i].place)
 			continue
 		}
-		l.labels[i] = listedLabel{id, page.Label(l.view.name(id), l.view.value(id))}
+		l.labels[i] = listedLabel{id, page.Label(l.view.catalog.name(id), l.view.catalog.value(id))}
 	}
 	page.End()
 }

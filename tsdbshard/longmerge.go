@@ -75,7 +75,7 @@ func (s *Shard) beginMerge() (*longMerge, *deltaSource) {
 		set: s.cfg.Set, lo: files[0].entry.lo, hi: files[len(files)-1].entry.hi, files: files,
 		firstRef: definedBefore(st.files[:m.from]), catalog: st.table.catalog(),
 	}
-	src.next, src.tombstones = definedBefore(st.files[:m.to]), st.tombstones.until(src.hi) // later ones mask the result
+	src.catalog.next, src.tombstones = definedBefore(st.files[:m.to]), st.tombstones.until(src.hi) // later ones mask the result
 	for _, tn := range st.table.tenants {
 		src.tenants = append(src.tenants, tn.id)
 	}

@@ -54,7 +54,7 @@ func filesToMerge(files []*blockFile, src *deltaSource, extra uint64) []*blockFi
 
 // weights returns the weight of a flush's new data, and the most that it may write.
 func (src *deltaSource) weights(extra uint64) (own, most uint64) {
-	own = definitionWeight * uint64(src.next-src.firstRef)
+	own = definitionWeight * uint64(src.catalog.next-src.firstRef)
 	for _, m := range src.frozen {
 		own += m.samples
 	}
@@ -103,15 +103,15 @@ type deltaSource struct {
 	tombstones tombstoneList
 	// Series [firstRef, next) are defined in the block.
 	firstRef uint32
-	catalog
-	tenants []quorate.TenantID // by index
+	catalog  catalog
+	tenants  []quorate.TenantID // by index
 	// check is called periodically and returns an error to stop.
 	check func() error
 }
 
 // empty reports whether there is nothing to write.
 func (src *deltaSource) empty() bool {
-	return src.firstRef == src.next && len(src.frozen) == 0 && len(src.files) == 0
+	return src.firstRef == src.catalog.next && len(src.frozen) == 0 && len(src.files) == 0
 }
 
 // deltaMerger writes one delta block.
@@ -199,11 +199,11 @@ func (m *deltaMerger) definitions(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.define(ctx, end, m.src.next)
+	return m.define(ctx, end, m.src.catalog.next)
 }
 
 func (m *deltaMerger) tenantOf(ref uint32) quorate.TenantID {
-	return m.src.tenants[m.src.tenantOf(ref)]
+	return m.src.tenants[m.src.catalog.tenantOf(ref)]
 }
 
 // define writes the series of [from, to) from the table.
@@ -215,7 +215,7 @@ func (m *deltaMerger) define(ctx context.Context, from, to uint32) error {
 				return err
 			}
 		}
-		canonical = m.src.appendCanonical(canonical[:0], ref)
+		canonical = m.src.catalog.appendCanonical(canonical[:0], ref)
 		if err := m.w.Define(m.tenantOf(ref), canonical); err != nil {
 			return err
 		}
@@ -225,7 +225,7 @@ func (m *deltaMerger) define(ctx context.Context, from, to uint32) error {
 
 // series writes the samples of each series, merged over files and memcaches.
 func (m *deltaMerger) series(ctx context.Context) error {
-	for ref := uint32(0); ref < m.src.next; ref++ {
+	for ref := uint32(0); ref < m.src.catalog.next; ref++ {
 		var err error
 		if ref&pageMask == 0 {
 			err = m.goOn(ctx)
@@ -281,7 +281,7 @@ func (m *deltaMerger) row(ref uint32) error {
 	if err != nil {
 		return err
 	}
-	return m.w.MetricRow(ref, m.src.metricOf(ref), block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
+	return m.w.MetricRow(ref, m.src.catalog.metricOf(ref), block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
 }
 
 // isHalfFull reports whether a chunk is copied into a merged block unchanged. Shorter ones

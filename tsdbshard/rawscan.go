@@ -70,7 +70,7 @@ func (v *View) sortInTurn(refs []uint32) {
 		turns <- struct{}{} // a sort waits for nothing, so its turn ends soon
 		defer func() { <-turns }()
 	}
-	v.sort(refs)
+	v.catalog.sort(refs)
 }
 
 // rawSource reads the series of a rawSet.

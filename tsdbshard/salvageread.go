@@ -73,7 +73,7 @@ func (s *Salvage) Each(id quorate.TenantID, skip uint32, visit func(*SalvagedSer
 // series reads a series file by file, so that a damaged one hides no other.
 func (s *Salvage) series(g *gatherer, ref uint32) *SalvagedSeries {
 	v := s.view
-	found := &SalvagedSeries{Labels: v.labelSet(ref)}
+	found := &SalvagedSeries{Labels: v.catalog.labelSet(ref)}
 	gone := v.tombstones.of(ref)
 	var parts []part
 	var exemplars []exemplarRow

@@ -30,13 +30,13 @@ func (r *indexReader) refsOf(ctx context.Context, matchers []*labels.Matcher) ([
 // Info implements selection.Index.
 func (r *indexReader) Info() selection.Info {
 	v := r.tv.view
-	return selection.Info{Series: int(r.tv.info.series), NextSeries: v.next, NextLabel: v.nextLabel, Memo: v.memo, Tenant: uint64(r.tv.id)}
+	return selection.Info{Series: int(r.tv.info.series), NextSeries: v.catalog.next, NextLabel: v.catalog.nextLabel, Memo: v.memo, Tenant: uint64(r.tv.id)}
 }
 
 // Own implements selection.Index.
 func (r *indexReader) Own(series selection.Set) (own selection.Set) {
 	var list idlist.Snapshot
-	r.locked(func(t *table, tn *tenant) { list = tn.series.Snapshot(&t.slab, r.tv.view.next) })
+	r.locked(func(t *table, tn *tenant) { list = tn.series.Snapshot(&t.slab, r.tv.view.catalog.next) })
 	list.EachRunIn(series, func(start, end uint32) bool {
 		own = own.Append(start, end)
 		return true
@@ -50,8 +50,8 @@ func (r *indexReader) Lookup(name string, values []string) (ids []uint32, series
 	for some := range slices.Chunk(values, listsAtOnce) {
 		r.locked(func(t *table, tn *tenant) {
 			for _, value := range some {
-				if id, ok := t.labels.lookup(t.seed, tn, name, value); ok && id < v.nextLabel {
-					list := t.labels.Snapshot(&t.labels.row(id).series, v.next)
+				if id, ok := t.labels.lookup(t.seed, tn, name, value); ok && id < v.catalog.nextLabel {
+					list := t.labels.Snapshot(&t.labels.row(id).series, v.catalog.next)
 					ids, series = append(ids, id), series+list.Count()
 				}
 			}
@@ -61,7 +61,7 @@ func (r *indexReader) Lookup(name string, values []string) (ids []uint32, series
 }
 
 // Value implements selection.Index.
-func (r *indexReader) Value(id uint32) (string, error) { return r.tv.view.value(id), nil }
+func (r *indexReader) Value(id uint32) (string, error) { return r.tv.view.catalog.value(id), nil }
 
 // SeriesOf implements selection.Index.
 func (r *indexReader) SeriesOf(ctx context.Context, ids []uint32, within selection.Set) (selection.Set, error) {
@@ -83,13 +83,13 @@ func (r *indexReader) SeriesOf(ctx context.Context, ids []uint32, within selecti
 func (r *indexReader) EachLabel(ctx context.Context, name string, of selection.Set, visit func(ref, id uint32) error) error {
 	v, number, known := r.tv.view, uint32(0), false
 	r.locked(func(_ *table, tn *tenant) { number, known = tn.names[name] })
-	hasName := func(id uint32) bool { return known && v.label(id).name == number }
+	hasName := func(id uint32) bool { return known && v.catalog.label(id).name == number }
 	at := 0 // the position in the previous series, which is usually right
 	for refs := range of.Batches(checkContextEvery) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		for i, ids := range v.eachIDs(refs) {
+		for i, ids := range v.catalog.eachIDs(refs) {
 			if uint(at) >= uint(len(ids)) || !hasName(ids[at]) {
 				at = slices.IndexFunc(ids, hasName)
 			}

@@ -27,7 +27,7 @@ type openSizer struct {
 func (r *indexReader) Sizer(series int) (_ cardinality.Sizer, oneIn uint32, _ error) {
 	s, read := &openSizer{view: r.tv.view, gatherer: gatherAll()}, uint64(0)
 	for _, f := range s.view.files {
-		sizer, err := f.delta.Sizer(s.view.next)
+		sizer, err := f.delta.Sizer(s.view.catalog.next)
 		if err != nil {
 			return nil, 0, f.read(err)
 		}

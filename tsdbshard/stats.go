@@ -23,14 +23,14 @@ func (tv *TenantView) Stats(label string, limit int) (*tsdb.Stats, error) {
 	r := &indexReader{tv: tv}
 	byValue, names, lengths, pairs := cardinality.NewLargest(limit), cardinality.NewLargest(limit), cardinality.NewLargest(limit), cardinality.NewLargest(limit)
 	for _, n := range r.nameNumbers() {
-		name := tv.view.names[n].text
+		name := tv.view.catalog.names[n].text
 		values := r.values(name)
 		ids := values.AppendAll(nil)
 		s.IndexPostingStats.NumLabelPairs += len(ids)
 		names.Add(name, "", uint64(len(ids)))
 		size := uint64(0)
 		err := r.lists(ids, func(i int, l *idlist.Snapshot) error {
-			value, series := tv.view.value(ids[i]), uint64(l.Count())
+			value, series := tv.view.catalog.value(ids[i]), uint64(l.Count())
 			if name == label {
 				byValue.Add(value, "", series)
 			}
@@ -71,11 +71,11 @@ func (tv *TenantView) CountLabels(ctx context.Context, matchers []*labels.Matche
 	r, v := &indexReader{tv: tv}, tv.view
 	if len(matchers) == 0 {
 		for _, n := range r.nameNumbers() {
-			name := v.names[n].text
+			name := v.catalog.names[n].text
 			values := r.values(name)
 			ids := values.AppendAll(nil)
 			err := r.lists(ids, func(i int, l *idlist.Snapshot) error {
-				visit(name, v.value(ids[i]), uint64(l.Count()))
+				visit(name, v.catalog.value(ids[i]), uint64(l.Count()))
 				return ctx.Err()
 			})
 			if err != nil {
@@ -93,13 +93,13 @@ func (tv *TenantView) CountLabels(ctx context.Context, matchers []*labels.Matche
 		if i%checkContextEvery == 0 && ctx.Err() != nil {
 			return 0, ctx.Err()
 		}
-		it, _ := v.ids(ref)
+		it, _ := v.catalog.ids(ref)
 		for id, ok := it.next(); ok; id, ok = it.next() {
 			found.Add(id)
 		}
 	}
 	err = found.Each(func(id, series uint32) error {
-		visit(v.name(id), v.value(id), uint64(series))
+		visit(v.catalog.name(id), v.catalog.value(id), uint64(series))
 		return nil
 	})
 	return uint64(len(refs)), err

@@ -34,7 +34,7 @@ func (r *indexReader) orderFor(of selection.Values) *valueOrder {
 		order = new(valueOrder)
 		r.tv.view.memo.Put(r.orderKey(of.Name), order, 0)
 	}
-	if order.next > r.tv.view.nextLabel { // this view cannot read all its values
+	if order.next > r.tv.view.catalog.nextLabel { // this view cannot read all its values
 		return new(valueOrder)
 	}
 	return order
@@ -86,7 +86,7 @@ func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit 
 	}
 	visited := 0
 	next := func(id uint32) bool {
-		visit(id, v.value(id))
+		visit(id, v.catalog.value(id))
 		visited++
 		return visited%checkContextEvery != 0 || ctx.Err() == nil
 	}
@@ -97,7 +97,7 @@ func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit 
 			}
 		}
 	}
-	all.EachRunIn(selection.Range(order.next, v.nextLabel), func(id, end uint32) bool {
+	all.EachRunIn(selection.Range(order.next, v.catalog.nextLabel), func(id, end uint32) bool {
 		for id < end && next(id) {
 			id++
 		}

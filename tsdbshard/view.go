@@ -24,7 +24,7 @@ type View struct {
 	applied uint64
 	bounds  quorate.Bounds
 
-	catalog // of the visible series
+	catalog catalog // of the visible series
 	memo    selection.Memo
 
 	files         []*blockFile
