@@ -4,15 +4,16 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/tsdbshard/internal/unreadable"
 )
 
 var (
 	// ErrDamaged is wrapped by every error about a block or a manifest whose bytes are
 	// corrupt.
-	ErrDamaged = errors.New("damaged bytes")
+	ErrDamaged = unreadable.ErrDamaged
 	// ErrFormat is wrapped by errors about a file or manifest with a format version
 	// that this binary does not know.
-	ErrFormat = errors.New("unknown format version")
+	ErrFormat = unreadable.ErrFormat
 	// ErrVoid is returned by a Persist that became pointless because of a Restore, a
 	// later Freeze or Close.
 	ErrVoid = errors.New("the frozen state was replaced")
