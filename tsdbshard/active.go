@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/tsdbshard/internal/idlist"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // rowsPerLock is the number of rows that are counted under one lock, so that writes never
@@ -25,7 +26,7 @@ const (
 
 // ActiveSeries returns the number of a tenant's active series at a time (ms).
 func (s *Shard) ActiveSeries(tenant quorate.TenantID, now int64) int {
-	return s.activeIn(s.listOf(tenant, (*table).seriesOfTenant), now)
+	return s.activeIn(s.listOf(tenant, allSeries), now)
 }
 
 // TenantUse tells how much of a replica is a tenant's.
@@ -50,10 +51,10 @@ func (s *Shard) Use(now int64) []TenantUse {
 	if s.st == nil {
 		return nil
 	}
-	all := max(float64(s.st.table.next), 1)
+	all := max(float64(s.st.table.Next()), 1)
 	uses := make([]TenantUse, 0, len(active))
-	for i, tn := range s.st.table.tenants[:min(len(active), len(s.st.table.tenants))] {
-		uses = append(uses, TenantUse{Tenant: tn.id, Active: active[i], Share: float64(tn.info.series) / all})
+	for i, tn := range s.st.table.Tenants()[:min(len(active), len(s.st.table.Tenants()))] {
+		uses = append(uses, TenantUse{Tenant: tn.ID, Active: active[i], Share: float64(tn.Info.Series) / all})
 	}
 	return uses
 }
@@ -67,13 +68,13 @@ func (s *Shard) addActive(active []int, ref uint32, now int64) (_ []int, next ui
 		return active, 0
 	}
 	t, at := s.st.table, s.st.activity(now)
-	active = append(active, make([]int, max(len(t.tenants)-len(active), 0))...)
-	for end := min(ref+rowsPerLock, t.next); ref < end; ref++ {
-		if row := t.row(ref); at.of(row) {
-			active[row.flags>>rowTenantShift]++
+	active = append(active, make([]int, max(len(t.Tenants())-len(active), 0))...)
+	for end := min(ref+rowsPerLock, t.Next()); ref < end; ref++ {
+		if row := t.Row(ref); at.of(row) {
+			active[row.Tenant()]++
 		}
 	}
-	return active, t.next
+	return active, t.Next()
 }
 
 // activity tells which series are active at a time.
@@ -87,17 +88,19 @@ func (st *state) activity(now int64) activity {
 	return activity{now - activeFor.Milliseconds(), st.bounds.Range.Start > now-registeredFor.Milliseconds()}
 }
 
-func (a activity) of(row *tableRow) bool {
-	if row.flags&rowKindMask == uint32(kindNone) {
+func (a activity) of(row *seriestable.Row) bool {
+	if row.Kind() == seriestable.KindNone {
 		return a.registered
 	}
-	return row.time > a.since
+	return row.Time > a.since
 }
 
 // SeriesOfMetric returns the number of a tenant's active series with a metric name at a
 // time (ms). At math.MinInt64, all series count.
 func (s *Shard) SeriesOfMetric(id quorate.TenantID, metric string, now int64) int {
-	series := s.listOf(id, func(t *table, tn *tenant) idlist.Snapshot { return t.seriesOfMetric(tn, metric) })
+	series := s.listOf(id, func(t *seriestable.Table, tn *seriestable.Tenant) idlist.Snapshot {
+		return seriesOfMetric(t, tn, metric)
+	})
 	if now == math.MinInt64 {
 		return series.Count()
 	}
@@ -116,25 +119,25 @@ func (s *Shard) activeIn(series idlist.Snapshot, now int64) (n int) {
 }
 
 // listOf takes a list of a tenant's series under the lock.
-func (s *Shard) listOf(id quorate.TenantID, take func(*table, *tenant) idlist.Snapshot) idlist.Snapshot {
+func (s *Shard) listOf(id quorate.TenantID, take func(*seriestable.Table, *seriestable.Tenant) idlist.Snapshot) idlist.Snapshot {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil { // closed
 		return idlist.Snapshot{}
 	}
-	if tn := s.st.table.byID[id]; tn != nil {
+	if tn := s.st.table.FindTenant(id); tn != nil {
 		return take(s.st.table, tn)
 	}
 	return idlist.Snapshot{}
 }
 
-func (t *table) seriesOfTenant(tn *tenant) idlist.Snapshot {
-	return tn.series.Snapshot(&t.slab, t.next)
+func allSeries(t *seriestable.Table, tn *seriestable.Tenant) idlist.Snapshot {
+	return t.SeriesOfTenant(tn, t.Next())
 }
 
-func (t *table) seriesOfMetric(tn *tenant, metric string) idlist.Snapshot {
-	if id, known := t.labels.lookup(t.seed, tn, labels.MetricName, metric); known {
-		return t.labels.Snapshot(&t.labels.row(id).series, t.next)
+func seriesOfMetric(t *seriestable.Table, tn *seriestable.Tenant, metric string) idlist.Snapshot {
+	if id, known := t.FindLabel(tn, labels.MetricName, metric); known {
+		return t.SeriesOfLabel(id, t.Next())
 	}
 	return idlist.Snapshot{}
 }
@@ -149,7 +152,7 @@ func (s *Shard) countActive(refs *idlist.Cursor, now int64) (n int, more bool) {
 	}
 	at := s.st.activity(now)
 	for rows := 0; rows < rowsPerLock; rows++ {
-		if at.of(s.st.table.row(refs.Start)) {
+		if at.of(s.st.table.Row(refs.Start)) {
 			n++
 		}
 		if refs.Start++; refs.Start == refs.End && !refs.Next() {
@@ -164,8 +167,8 @@ func (s *Shard) SeriesOf(tenant quorate.TenantID) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st != nil {
-		if tn := s.st.table.byID[tenant]; tn != nil {
-			return int(tn.info.series)
+		if tn := s.st.table.FindTenant(tenant); tn != nil {
+			return int(tn.Info.Series)
 		}
 	}
 	return 0
@@ -180,14 +183,11 @@ func (s *Shard) Unknown(tenant quorate.TenantID, definitions [][]byte) (unknown 
 		return nil
 	}
 	t := s.st.table
-	tn := t.byID[tenant]
+	tn := t.FindTenant(tenant)
 	for i, canonical := range definitions {
-		if tn != nil {
-			if _, known := t.find(t.key.Hash(tn.id, canonical), tn.index, canonical); known {
-				continue
-			}
+		if tn == nil || !t.Has(tn, canonical) {
+			unknown = append(unknown, i)
 		}
-		unknown = append(unknown, i)
 	}
 	return unknown
 }
@@ -199,9 +199,9 @@ func (s *Shard) Tenants() (ids []quorate.TenantID) {
 	if s.st == nil {
 		return nil
 	}
-	for _, tn := range s.st.table.tenants {
-		if tn.info.mint <= tn.info.maxt {
-			ids = append(ids, tn.id)
+	for _, tn := range s.st.table.Tenants() {
+		if tn.Info.MinTime <= tn.Info.MaxTime {
+			ids = append(ids, tn.ID)
 		}
 	}
 	return ids

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // ApplyBatch applies committed entries in order. results[i][k] is the result of command
@@ -111,7 +112,7 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 	var counts applyCounters
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before := s.st.table.next
+	before := s.st.table.Next()
 	for k := range batches {
 		n := len(batches[k].Histograms)
 		w := batchWriter{st: s.st, index: index, batch: &batches[k], decoded: decoded[:n], deltas: deltas, refs: s.refs[:0]}
@@ -136,7 +137,7 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 	s.measureData(s.st)
 	s.setFootprint(s.st)
 	counts.addTo(s.metrics)
-	s.metrics.series.Add(float64(s.st.table.next - before))
+	s.metrics.series.Add(float64(s.st.table.Next() - before))
 	return results, nil
 }
 
@@ -149,7 +150,7 @@ type batchWriter struct {
 	decoded []sample
 	// deltas allows chunks of delta histograms. Replicas may differ in it, since it changes no content.
 	deltas  bool
-	tenant  *tenant
+	tenant  *seriestable.Tenant
 	refs    []uint32 // of the batch's definitions
 	result  wire.BatchResult
 	refused []refusedRow
@@ -163,15 +164,15 @@ func (w *batchWriter) apply() error {
 	if w.result.Status != wire.BatchApplied {
 		return nil
 	}
-	w.tenant = w.st.table.tenant(w.batch.Tenant)
+	w.tenant = w.st.table.AddTenant(w.batch.Tenant)
 	w.st.touchTenant(w.tenant)
 	if err := w.define(); err != nil {
 		return err
 	}
 	w.st.growLifetimes()
 	w.st.makeRoom()
-	info := emptyTenantInfo()
-	w.mint, w.maxt = info.mint, info.maxt
+	info := seriestable.EmptyTenantInfo()
+	w.mint, w.maxt = info.MinTime, info.MaxTime
 	if err := w.floats(); err != nil {
 		return err
 	}
@@ -181,7 +182,7 @@ func (w *batchWriter) apply() error {
 	w.exemplars()
 	w.metadata()
 	if w.mint <= w.maxt {
-		w.tenant.info.add(w.mint, w.maxt)
+		w.tenant.Info.Add(w.mint, w.maxt)
 	}
 	return nil
 }
@@ -195,7 +196,7 @@ func (w *batchWriter) judge() wire.BatchStatus {
 	case b.Version != w.st.bounds.Version:
 		return wire.BatchStaleRoute
 	}
-	tn := w.st.table.byID[b.Tenant]
+	tn := w.st.table.FindTenant(b.Tenant)
 	var check wire.RefCheck
 	for _, rows := range [3][]wire.RowSeries{b.Series, b.HistogramSeries, b.ExemplarSeries} {
 		for _, row := range rows {
@@ -203,10 +204,10 @@ func (w *batchWriter) judge() wire.BatchStatus {
 				continue
 			}
 			ref := uint32(row.Ref())
-			if ref >= w.st.table.next || tn == nil || w.st.table.tenantOf(ref) != tn.index {
+			if ref >= w.st.table.Next() || tn == nil || w.st.table.TenantOf(ref) != tn.Index {
 				return wire.BatchUnknownRef
 			}
-			check += w.st.table.row(ref).check
+			check += w.st.table.Row(ref).Check()
 		}
 	}
 	if b.Checked && check != b.Check {
@@ -226,16 +227,16 @@ func (w *batchWriter) define() error {
 		if i%hashindex.PrefetchSize == 0 {
 			next := hashes[:min(len(all)-i, hashindex.PrefetchSize)]
 			for k := range next {
-				next[k] = t.key.Hash(w.tenant.id, all[i+k])
+				next[k] = t.Hash(w.tenant, all[i+k])
 			}
-			t.index.Prefetch(next)
+			t.Prefetch(next)
 		}
-		ref, isNew, err := t.defineHashed(w.tenant, canonical, hashes[i%hashindex.PrefetchSize])
+		ref, isNew, err := t.DefineHashed(w.tenant, canonical, hashes[i%hashindex.PrefetchSize])
 		if err != nil {
 			return err
 		}
 		if isNew {
-			w.tenant.info.series++
+			w.tenant.Info.Series++
 		}
 		w.refs = append(w.refs, ref)
 		w.result.Defined[i] = wire.SeriesRef(ref)
@@ -262,23 +263,23 @@ const (
 
 // judgeSample validates a sample against the bounds and its series' newest sample only.
 // Both are logical state, so every replica decides the same, whatever it has in memory.
-func (w *batchWriter) judgeSample(section wire.Section, row int, ref uint32, newest, s *newestSample) verdict {
+func (w *batchWriter) judgeSample(section wire.Section, row int, ref uint32, newest, s *seriestable.Newest) verdict {
 	switch {
-	case !w.inBounds(section, row, s.time):
+	case !w.inBounds(section, row, s.Time):
 		return refused
-	case newest.kind == kindNone || s.time > newest.time:
-		w.stored(s.time)
-		w.st.lifetimes.addSample(ref, s.time)
+	case newest.Kind == seriestable.KindNone || s.Time > newest.Time:
+		w.stored(s.Time)
+		w.st.lifetimes.addSample(ref, s.Time)
 		return inOrder
-	case s.time < newest.time:
-		w.stored(s.time)
-		w.st.lifetimes.addSample(ref, s.time)
+	case s.Time < newest.Time:
+		w.stored(s.Time)
+		w.st.lifetimes.addSample(ref, s.Time)
 		w.noteLate(w.batch.NumberOf(section, row))
 		return late
-	case s.bits != newest.bits || s.kind != newest.kind || !deltamark.Agree(s.start, newest.start):
+	case s.Bits != newest.Bits || s.Kind != newest.Kind || !deltamark.Agree(s.Start, newest.Start):
 		w.refuse(section, row, wire.RowConflict)
 		return refused
-	case deltamark.OfTwoSenders(s.start, newest.start):
+	case deltamark.OfTwoSenders(s.Start, newest.Start):
 		// This is another increment, and it is lost. But two collectors that add attributes to the same point look
 		// alike, so the request must not fail. FindRepeats counts the sample as a late conflict.
 		w.noteLate(w.batch.NumberOf(section, row))
@@ -356,14 +357,14 @@ func (w *batchWriter) floats() error {
 // their time. In a scrape, it is that of the row before, and they need none.
 func (w *batchWriter) floatRows(from, to int) error {
 	b, table, live := w.batch, w.st.table, w.st.live
-	newest, s := newestSample{kind: kindFloat}, newestSample{kind: kindFloat}
+	newest, s := seriestable.Newest{Kind: seriestable.KindFloat}, seriestable.Newest{Kind: seriestable.KindFloat}
 	var stored selection.Lifetime // the time of s, once a sample with that time was stored
 	times, values := b.Timestamps[from:to], b.Values[from:to]
 	for i, row := range b.Series[from:to] {
 		ref, t := w.ref(row), times[i]
-		known := table.row(ref)
-		isNewTime := stored == 0 || t != s.time
-		if t <= known.time || !known.hasPlainFloat() || isNewTime && !w.st.bounds.Range.Contains(t) {
+		known := table.Row(ref)
+		isNewTime := stored == 0 || t != s.Time
+		if t <= known.Time || !known.HasPlainFloat() || isNewTime && !w.st.bounds.Range.Contains(t) {
 			if err := w.float(from+i, ref); err != nil {
 				return fmt.Errorf("float row %d: %w", from+i, err)
 			}
@@ -372,11 +373,11 @@ func (w *batchWriter) floatRows(from, to int) error {
 		}
 		if isNewTime {
 			w.stored(t)
-			s.time, stored = t, w.st.lifetimes.clock.Lifetime(t, t)
+			s.Time, stored = t, w.st.lifetimes.clock.Lifetime(t, t)
 		}
 		w.st.lifetimes.add(ref, stored)
-		newest.time, newest.bits, s.bits = known.time, known.bits, math.Float64bits(values[i])
-		known.time, known.bits = t, s.bits
+		newest.Time, newest.Bits, s.Bits = known.Time, known.Bits, math.Float64bits(values[i])
+		known.Time, known.Bits = t, s.Bits
 		live.appendFloat(ref, &newest, &s)
 		w.result.Floats++
 	}
@@ -391,7 +392,7 @@ const leastRun = 2 * tailRows
 func (w *batchWriter) run(after int, ref uint32) int {
 	b, end := w.batch, after+1
 	// A tail that is not empty ends with the newest sample.
-	if row := w.st.live.rowIfAny(ref); row == nil || row.rows == 0 || w.st.table.row(ref).time != b.Timestamps[after] {
+	if row := w.st.live.rowIfAny(ref); row == nil || row.rows == 0 || w.st.table.Row(ref).Time != b.Timestamps[after] {
 		return 0
 	}
 	for end < len(b.Series) && b.Series[end] == b.Series[after] && b.Timestamps[end] > b.Timestamps[end-1] && w.st.bounds.Range.Contains(b.Timestamps[end]) {
@@ -402,12 +403,12 @@ func (w *batchWriter) run(after int, ref uint32) int {
 		return 0
 	}
 	last := len(times) - 1
-	newest := newestSample{time: times[last], bits: math.Float64bits(values[last]), kind: kindFloat}
-	w.st.changes.noteRange(w.index, times[0], newest.time)
+	newest := seriestable.Newest{Time: times[last], Bits: math.Float64bits(values[last]), Kind: seriestable.KindFloat}
+	w.st.changes.noteRange(w.index, times[0], newest.Time)
 	w.stored(times[0])
-	w.stored(newest.time)
-	w.st.lifetimes.addSample(ref, newest.time)
-	w.st.table.setNewest(ref, &newest)
+	w.stored(newest.Time)
+	w.st.lifetimes.addSample(ref, newest.Time)
+	w.st.table.SetNewest(ref, &newest)
 	w.st.live.appendRun(ref, times[:last], values[:last], &newest)
 	w.result.Floats += len(times)
 	return len(times)
@@ -417,14 +418,14 @@ func (w *batchWriter) run(after int, ref uint32) int {
 func (w *batchWriter) float(i int, ref uint32) (err error) {
 	w.st.makeRoom() // the row may close chunks of histograms, which are far larger than it
 	b := w.batch
-	s := newestSample{time: b.Timestamps[i], bits: math.Float64bits(b.Values[i]), kind: kindFloat}
+	s := seriestable.Newest{Time: b.Timestamps[i], Bits: math.Float64bits(b.Values[i]), Kind: seriestable.KindFloat}
 	if len(b.StartTimestamps) > 0 {
-		s.start = b.StartTimestamps[i]
+		s.Start = b.StartTimestamps[i]
 	}
-	newest := w.st.table.newestOf(ref)
+	newest := w.st.table.NewestOf(ref)
 	switch w.judgeSample(wire.SectionFloats, i, ref, &newest, &s) {
 	case inOrder:
-		w.st.table.setNewest(ref, &s)
+		w.st.table.SetNewest(ref, &s)
 		w.st.live.appendFloat(ref, &newest, &s)
 	case late:
 		err = w.addLate(ref, &s, nil)
@@ -437,7 +438,7 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 }
 
 // addLate stores the sample that was just judged late.
-func (w *batchWriter) addLate(ref uint32, s *newestSample, histogram []byte) error {
+func (w *batchWriter) addLate(ref uint32, s *seriestable.Newest, histogram []byte) error {
 	kept, err := w.st.live.addLate(ref, s, histogram)
 	if !kept {
 		w.result.Discarded = append(w.result.Discarded, w.result.Late[len(w.result.Late)-1])
@@ -452,9 +453,9 @@ func (w *batchWriter) histograms() error {
 		ref, live := w.ref(row), w.st.live
 		live.enc.chunk.Deltas = w.deltas
 		encoded, decoded := b.Histograms[i], w.decoded[i]
-		s := newestSample{time: b.HistogramTimestamps[i], bits: wire.HistogramIdentity(encoded), kind: kindHistogram}
+		s := seriestable.Newest{Time: b.HistogramTimestamps[i], Bits: wire.HistogramIdentity(encoded), Kind: seriestable.KindHistogram}
 		if len(b.HistogramStartTimestamps) > 0 {
-			s.start = b.HistogramStartTimestamps[i]
+			s.Start = b.HistogramStartTimestamps[i]
 		}
 		// Invalid bytes refuse the row whatever the verdict would be, so that all
 		// replicas detect them alike. They are not an error: a set that stopped because
@@ -463,16 +464,16 @@ func (w *batchWriter) histograms() error {
 			w.refuse(wire.SectionHistograms, i, wire.RowInvalid)
 			continue
 		}
-		decoded.T, decoded.ST = s.time, s.start
-		newest := w.st.table.newestOf(ref)
-		if newest.kind == kindHistogram && s.time == newest.time && s.bits != newest.bits && isCopyOf(newest.bits, encoded, &decoded) {
-			s.bits = newest.bits
+		decoded.T, decoded.ST = s.Time, s.Start
+		newest := w.st.table.NewestOf(ref)
+		if newest.Kind == seriestable.KindHistogram && s.Time == newest.Time && s.Bits != newest.Bits && isCopyOf(newest.Bits, encoded, &decoded) {
+			s.Bits = newest.Bits
 		}
 		var err error
 		switch w.judgeSample(wire.SectionHistograms, i, ref, &newest, &s) {
 		case inOrder:
-			w.st.table.setNewest(ref, &s)
-			err = live.appendHistogram(ref, decoded, s.bits)
+			w.st.table.SetNewest(ref, &s)
+			err = live.appendHistogram(ref, decoded, s.Bits)
 		case late:
 			err = w.addLate(ref, &s, encoded)
 		case refused:
@@ -551,7 +552,7 @@ func (w *batchWriter) exemplars() {
 func (w *batchWriter) metadata() {
 	for _, m := range w.batch.Metadata {
 		if w.st.setMetadata(w.tenant, m) {
-			w.st.live.metadata = append(w.st.live.metadata, metadataChange{tenant: w.tenant.id, entry: m})
+			w.st.live.metadata = append(w.st.live.metadata, metadataChange{tenant: w.tenant.ID, entry: m})
 			w.st.live.bytes += int64(64 + len(m.Family) + len(m.Type) + len(m.Unit) + len(m.Help))
 			w.st.live.dirty = true
 		}

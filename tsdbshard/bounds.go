@@ -69,9 +69,9 @@ func (st *state) changeBounds(index uint64, b quorate.Bounds) *BoundsResult {
 // newest returns the time of the newest sample ever stored.
 func (st *state) newest() int64 {
 	newest := int64(math.MinInt64)
-	for _, tn := range st.table.byID {
-		if tn.info.mint <= tn.info.maxt {
-			newest = max(newest, tn.info.maxt)
+	for _, tn := range st.table.Tenants() {
+		if tn.Info.MinTime <= tn.Info.MaxTime {
+			newest = max(newest, tn.Info.MaxTime)
 		}
 	}
 	return newest

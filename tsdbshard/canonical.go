@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 var (
@@ -174,25 +175,25 @@ func (m *logicalMerger) run() error {
 func (v *View) tenantIDs() []quorate.TenantID {
 	v.shard.mu.RLock()
 	defer v.shard.mu.RUnlock()
-	ids := make([]quorate.TenantID, 0, len(v.st.table.tenants))
-	for _, tn := range v.st.table.tenants {
-		ids = append(ids, tn.id)
+	ids := make([]quorate.TenantID, 0, len(v.st.table.Tenants()))
+	for _, tn := range v.st.table.Tenants() {
+		ids = append(ids, tn.ID)
 	}
 	slices.Sort(ids)
 	return ids
 }
 
 // canonicalOrder returns all refs by tenant and labels, and the tenants by their indexes.
-func (v *View) canonicalOrder() (refs []uint32, tenants []*tenant) {
-	refs = make([]uint32, 0, v.catalog.next)
+func (v *View) canonicalOrder() (refs []uint32, tenants []*seriestable.Tenant) {
+	refs = make([]uint32, 0, v.catalog.Next())
 	for _, id := range v.tenantIDs() {
 		v.shard.mu.RLock()
 		t := v.st.table
-		own, from := t.byID[id].series.Snapshot(&t.slab, v.catalog.next), len(refs)
-		tenants = t.tenants // append-only
+		own, from := t.SeriesOfTenant(t.FindTenant(id), v.catalog.Next()), len(refs)
+		tenants = t.Tenants() // append-only
 		v.shard.mu.RUnlock()
 		refs = own.AppendAll(refs)
-		v.catalog.sort(refs[from:]) // a seal frees memory and has its own, so it does not wait for Config.LargeSorts
+		v.catalog.Sort(refs[from:]) // a seal frees memory and has its own, so it does not wait for Config.LargeSorts
 	}
 	return refs, tenants
 }
@@ -206,8 +207,8 @@ func (m *logicalMerger) ownSeries() error {
 	var live []image
 	for refs := range slices.Chunk(order, imagesAtOnce) {
 		live = v.liveImages(live[:0], refs)
-		for i, ids := range v.catalog.eachIDs(refs) {
-			if err := m.series(tenants[v.catalog.tenantOf(refs[i])].id, refs[i], ids, &live[i]); err != nil {
+		for i, ids := range v.catalog.EachIDs(refs) {
+			if err := m.series(tenants[v.catalog.TenantOf(refs[i])].ID, refs[i], ids, &live[i]); err != nil {
 				return err
 			}
 		}
@@ -218,11 +219,11 @@ func (m *logicalMerger) ownSeries() error {
 // series sends the sink a series of the view, after those of the base that come before it. ids are its labels.
 func (m *logicalMerger) series(id quorate.TenantID, ref uint32, ids []uint32, live *image) (err error) {
 	v := m.src.View
-	v.catalog.prefetch(ids)
+	v.catalog.Prefetch(ids)
 	m.canonical, m.values = m.canonical[:0], m.values[:0]
 	for _, label := range ids {
-		value := v.catalog.value(label)
-		m.canonical, m.values = wire.AppendLabel(m.canonical, v.catalog.name(label), value), append(m.values, value)
+		value := v.catalog.Value(label)
+		m.canonical, m.values = wire.AppendLabel(m.canonical, v.catalog.Name(label), value), append(m.values, value)
 	}
 	for m.base != nil && m.base.more && m.base.compare(id, m.canonical) < 0 {
 		if err := m.baseSeries(); err != nil {
@@ -361,7 +362,7 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 		}
 	}
 	for _, id := range tenants {
-		for family, entry := range m.src.View.tenant(id).info.metadata {
+		for family, entry := range m.src.View.tenant(id).info.Metadata {
 			all[familyKey{id, family}] = entry
 		}
 	}

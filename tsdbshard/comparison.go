@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // sliceRun is how many consecutive refs belong to the same slice. Neighbours share pages
@@ -120,11 +121,11 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 	d.g.brief, d.out.columns = true, new(chunk.Columns)
 	job := v.shard.cfg.Workers.Job()
 	v.shard.mu.RLock()
-	d.tenants = v.st.table.tenants // append-only
+	d.tenants = v.st.table.Tenants() // append-only
 	v.shard.mu.RUnlock()
 
 	d.hash.buf = binary.AppendUvarint(d.hash.buf, v.applied)
-	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.catalog.next))
+	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.catalog.Next()))
 	d.hash.buf = AppendBoundsCommand(d.hash.buf, v.bounds)
 	refs := v.refsOf(slice)
 	d.flushed = v.flushedRows(refs, d.g, func() error { return job.Yield(ctx) })
@@ -150,8 +151,8 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 
 // refsOf returns the series of a slice, in ascending order.
 func (v *View) refsOf(slice wire.Slice) (refs []uint32) {
-	for first := uint64(slice.Number) * sliceRun; first < uint64(v.catalog.next); first += uint64(slice.Of) * sliceRun {
-		for ref := first; ref < min(first+sliceRun, uint64(v.catalog.next)); ref++ {
+	for first := uint64(slice.Number) * sliceRun; first < uint64(v.catalog.Next()); first += uint64(slice.Of) * sliceRun {
+		for ref := first; ref < min(first+sliceRun, uint64(v.catalog.Next())); ref++ {
 			refs = append(refs, uint32(ref))
 		}
 	}
@@ -161,7 +162,7 @@ func (v *View) refsOf(slice wire.Slice) (refs []uint32) {
 // digester hashes series of a view in the order of their refs.
 type digester struct {
 	view    *View
-	tenants []*tenant
+	tenants []*seriestable.Tenant
 	hash    *logicalHash
 	g       *gatherer
 	flushed *flushedRows
@@ -185,7 +186,7 @@ func (d *digester) run(refs []uint32) error {
 
 func (d *digester) series(ref uint32, live *image) (err error) {
 	v, out := d.view, &d.out
-	out.tenant, out.labels = d.tenants[v.catalog.tenantOf(ref)].id, v.catalog.appendCanonical(out.labels[:0], ref)
+	out.tenant, out.labels = d.tenants[v.catalog.TenantOf(ref)].ID, v.catalog.AppendCanonical(out.labels[:0], ref)
 	gone := v.tombstones.of(ref)
 	if d.parts, d.exemplars, err = d.flushed.appendNext(d.parts[:0], d.exemplars[:0], gone); err != nil {
 		return err
@@ -206,7 +207,7 @@ func (d *digester) series(ref uint32, live *image) (err error) {
 }
 
 func (d *digester) metadata(id quorate.TenantID) error {
-	all := d.view.tenant(id).info.metadata
+	all := d.view.tenant(id).info.Metadata
 	for _, family := range slices.Sorted(maps.Keys(all)) {
 		if err := d.hash.metadata(id, all[family]); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // DeleteResult is the result of one delete command (wire.Deletion).
@@ -66,7 +67,7 @@ func (st *state) addTombstone(t *tombstone) {
 		st.freezeLive()
 	}
 	st.tombstones = append(slices.Clip(st.tombstones), t)
-	st.table.forget(t.series)
+	forgetNewest(st.table, t.series)
 	st.noteForgotten()
 }
 
@@ -82,11 +83,11 @@ func (r refRuns) any(does func(ref uint32) bool) bool {
 	return false
 }
 
-// forget clears the newest samples of series.
-func (t *table) forget(series refRuns) {
+// forgetNewest clears the newest samples of series.
+func forgetNewest(t *seriestable.Table, series refRuns) {
 	for _, run := range series {
 		for ref := run.first; ref < run.end; ref++ {
-			t.setNewest(ref, &newestSample{})
+			t.SetNewest(ref, &seriestable.Newest{})
 		}
 	}
 }
@@ -94,7 +95,7 @@ func (t *table) forget(series refRuns) {
 // selectSeries returns the series that a deletion's matchers select. Only the apply
 // goroutine calls it, so the table does not change during the call.
 func (s *Shard) selectSeries(d *wire.Deletion) (refRuns, error) {
-	v := &View{shard: s, st: s.st, catalog: s.st.table.catalog()}
+	v := &View{shard: s, st: s.st, catalog: s.st.table.Catalog()}
 	r := &indexReader{tv: v.tenant(d.Tenant)}
 	selected, err := tsdb.PostingsForMatchers(uncanceled{}, r, d.IndexMatchers()...)
 	if err != nil {

@@ -51,7 +51,7 @@ func (s *Shard) countBefore(since int64, next uint32) (ended int64) {
 	for ref := uint32(0); ref < next; ref += rowsPerLock {
 		s.mu.RLock()
 		if st != nil && st == s.st && since > st.bounds.Range.Start {
-			end := max(min(ref+rowsPerLock, next, st.table.next), ref)
+			end := max(min(ref+rowsPerLock, next, st.table.Next()), ref)
 			live = st.lifetimes.appendLive(live[:0], ref, end, st.lifetimes.clock.Window(since, math.MaxInt64))
 			ended += int64(end-ref) - int64(live.Count())
 		}
@@ -64,7 +64,7 @@ func (s *Shard) countBefore(since int64, next uint32) (ended int64) {
 func (l *lifetimes) appendLive(dst selection.Set, ref, end uint32, w selection.Window) selection.Set {
 	for ; ref < end; ref += lifetimeGroup {
 		if w.Overlaps(l.groups[ref/lifetimeGroup]) {
-			dst = w.AppendLive(dst, ref, l.series[ref>>pageBits][ref&pageMask:][:min(lifetimeGroup, end-ref)])
+			dst = w.AppendLive(dst, ref, l.series[ref>>lifetimePageBits][ref&lifetimePageMask:][:min(lifetimeGroup, end-ref)])
 		}
 	}
 	return dst

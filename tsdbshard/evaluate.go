@@ -107,7 +107,7 @@ func (s *scanner) find(refs []uint32, live []image) error {
 // AppendLabels appends all labels of a series.
 func (s *scanner) AppendLabels(dst []byte, ref uint32) ([]byte, error) {
 	s.used = true
-	return s.catalog.appendCanonical(dst, ref), nil
+	return s.catalog.AppendCanonical(dst, ref), nil
 }
 
 // read returns the samples of a series after findOlderParts, or nil if it has none in the range. Floats in order
@@ -216,7 +216,7 @@ func (s *scanner) newestInTail(img *image) foundSample {
 	if t.first() > s.columns.maxt {
 		return foundSample{}
 	}
-	if img.row.stage != 0 && t.last().time > s.columns.maxt { // a late sample may lie between two of the tail
+	if img.row.stage != 0 && t.last().Time > s.columns.maxt { // a late sample may lie between two of the tail
 		return foundSample{}
 	}
 	at, value := t.newestUpTo(s.columns.maxt)

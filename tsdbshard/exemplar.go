@@ -69,7 +69,7 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 		return nil, err
 	}
 	for _, ref := range refs {
-		lset := q.tv.view.catalog.labelSet(ref)
+		lset := q.tv.view.catalog.LabelSet(ref)
 		if !matches(lset) {
 			continue
 		}
@@ -117,7 +117,7 @@ func (tv *TenantView) exemplarSeries() ([]uint32, error) {
 	}
 	slices.Sort(refs)
 	refs = slices.Compact(refs)
-	return slices.DeleteFunc(refs, func(ref uint32) bool { return v.catalog.tenantOf(ref) != tv.tenant.index }), nil
+	return slices.DeleteFunc(refs, func(ref uint32) bool { return v.catalog.TenantOf(ref) != tv.tenant.Index }), nil
 }
 
 // matchesAnySet reports whether labels match all matchers of one of the sets.

@@ -1,9 +1,6 @@
 package tsdbshard
 
-import (
-	"github.com/quorate/quorate/internal/wire"
-	"github.com/quorate/quorate/tsdbshard/internal/slab"
-)
+import "github.com/quorate/quorate/internal/wire"
 
 // Fill is how much a set has of the things that are addressed by 32 bits.
 type Fill struct {
@@ -50,12 +47,9 @@ func (st *state) samples() int64 {
 	return int64(n)
 }
 
-func (t *table) fill() Fill {
-	return Fill{
-		LabelBytes: int64(len(t.slab.Blocks))*slab.MaxBlock + t.slab.Due,
-		NameBytes:  t.labels.nameBytes + t.familyBytes,
-		Entries:    int64(t.next) + int64(t.labels.next),
-	}
+func (st *state) fill() Fill {
+	size := st.table.Size()
+	return Fill{LabelBytes: size.AddressedBytes, NameBytes: size.NameBytes + st.familyNameBytes, Entries: int64(st.table.Next()) + size.Labels}
 }
 
 // BaseFill returns what a sealed file adds to the fill of its overlay, whose seal merges both.

@@ -12,16 +12,11 @@ import (
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
-// skipTo uses up the positions of a slab's first blocks, without their memory.
-func skipTo(s *slab.Slab, blocks int) {
-	s.Blocks = append(s.Blocks, make([][]byte, blocks-len(s.Blocks))...)
-}
-
 // Older releases committed such entries, and then stopped.
 func TestSeriesBeyondTheCapacityAreAppliedAndSealed(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 100))
 	defer r.shard.Close()
-	skipTo(&r.shard.st.table.slab, int(Capacity().LabelBytes*4/3/slab.MaxBlock))
+	r.shard.st.table.SkipBlocks(int(Capacity().LabelBytes * 4 / 3 / slab.MaxBlock))
 	b := batchOf(1, 1)
 	for i := range 20 {
 		b.float(canonical("__name__", strings.Repeat("x", 1000+i)), 1, 1)
@@ -76,7 +71,7 @@ func TestAMemcacheThatFillsWithinAnEntryIsReplaced(t *testing.T) {
 		for frozen, blocks := range []int{2, slab.FullBlocks - 1} {
 			r := newRig(t, t.TempDir(), openRange(0, 100))
 			r.write(&batchOf(1, 1).float(plain, 1, 1).histogram(mixed, 1, 0, tsdbutil.GenerateTestHistogram(1), nil).Batch)
-			skipTo(&r.shard.st.live.room.Slab, blocks)
+			r.shard.st.live.room.SkipBlocks(blocks)
 			r.write(&b.Batch)
 			require.Len(t, r.shard.st.frozen, frozen, name)
 			r.write(&batchOf(1, 1).float(plain, 4, 4).Batch)

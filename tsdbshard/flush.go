@@ -58,18 +58,18 @@ func (s *Shard) Freeze() (quorate.Frozen, error) {
 	st.freezeLive()
 	f := &frozenState{
 		shard: s, st: st, generation: s.generation, applied: st.applied,
-		base: manifest{bounds: st.bounds, seal: st.seal, next: st.table.next, lastWrite: st.lastWrite},
+		base: manifest{bounds: st.bounds, seal: st.seal, next: st.table.Next(), lastWrite: st.lastWrite},
 		src: deltaSource{
 			set: s.cfg.Set, lo: st.manifestIndex, frozen: st.frozen, tombstones: st.tombstones,
-			firstRef: st.filesNext, catalog: st.table.catalog(),
+			firstRef: st.filesNext, catalog: st.table.Catalog(),
 		},
 		compact: s.compactRequested != s.compacted || st.tombstones.tooMany(),
 		request: s.compactRequested,
 	}
-	for _, tn := range st.table.tenants {
-		f.src.tenants = append(f.src.tenants, tn.id)
-		if tn.info.mint <= tn.info.maxt {
-			f.base.tenants = append(f.base.tenants, tenantRange{tenant: tn.id, mint: tn.info.mint, maxt: tn.info.maxt})
+	for _, tn := range st.table.Tenants() {
+		f.src.tenants = append(f.src.tenants, tn.ID)
+		if tn.Info.MinTime <= tn.Info.MaxTime {
+			f.base.tenants = append(f.base.tenants, tenantRange{tenant: tn.ID, mint: tn.Info.MinTime, maxt: tn.Info.MaxTime})
 		}
 	}
 	f.src.check = f.checkVoid
@@ -257,7 +257,7 @@ func (f *frozenState) Published() {
 		// Only deletes have appended to it: a Freeze would have made f void. A part of the same
 		// array, even an empty one, would keep the flushed memcaches in memory.
 		st.frozen = append([]frozenCache(nil), st.frozen[len(f.src.frozen):]...)
-		st.filesNext = f.src.catalog.next
+		st.filesNext = f.src.catalog.Next()
 		f.file = nil // now owned by the state
 	}
 	st.tombstones = st.tombstones.needed(st.files, st.frozen)

@@ -60,7 +60,7 @@ type batchRecord struct {
 func (v *View) flushedRows(order []uint32, g *gatherer, yield func() error) *flushedRows {
 	total := int(bytesOf(v.files))
 	limit := cmp.Or(v.shard.cfg.batchBytes, min(max(total/batchShare, minBatchBytes), maxBatchBytes))
-	each := batchRowBytes + total/max(int(v.catalog.next), 1)
+	each := batchRowBytes + total/max(int(v.catalog.Next()), 1)
 	return &flushedRows{view: v, g: g, yield: yield, order: order, limit: limit, count: max(limit/each/2, 1)}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // Follower reads log entries that a shard has applied, for somebody who follows the writes
@@ -96,14 +97,14 @@ func (f *Follower) Read(e quorate.LogEntry) (found Followed, err error) {
 
 // state returns what the shard has refused of an entry, whether it still knows that, and
 // the labels of its series.
-func (f *Follower) state(index uint64) (parts []refusedPart, known bool, series catalog, err error) {
+func (f *Follower) state(index uint64) (parts []refusedPart, known bool, series seriestable.Catalog, err error) {
 	s := f.shard
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil {
 		return nil, false, series, fmt.Errorf("follow set %v: %w", s.cfg.Set, ErrNotOpen)
 	}
-	return s.st.refusals.of(index), index > s.st.refusals.after, s.st.table.catalog(), nil
+	return s.st.refusals.of(index), index > s.st.refusals.after, s.st.table.Catalog(), nil
 }
 
 func timesOf(b *wire.Batch) TimeSpan {
@@ -117,7 +118,7 @@ func timesOf(b *wire.Batch) TimeSpan {
 }
 
 // keepStored copies the rows that were not refused to f.to, with the labels of their series.
-func (f *Follower) keepStored(series *catalog, parts []refusedPart, command int) {
+func (f *Follower) keepStored(series *seriestable.Catalog, parts []refusedPart, command int) {
 	from, to := &f.from, &f.to
 	to.Reset(f.tenant, 0)
 	clear(f.series)
@@ -164,7 +165,7 @@ func (f *Follower) keepStored(series *catalog, parts []refusedPart, command int)
 }
 
 // define returns the position of a series in the definitions of f.to.
-func (f *Follower) define(series *catalog, of wire.RowSeries) int {
+func (f *Follower) define(series *seriestable.Catalog, of wire.RowSeries) int {
 	at, known := f.series[of]
 	if known {
 		return at
@@ -176,7 +177,7 @@ func (f *Follower) define(series *catalog, of wire.RowSeries) int {
 		return at
 	}
 	start := len(f.labels)
-	f.labels = series.appendCanonical(f.labels, uint32(of.Ref()))
+	f.labels = series.AppendCanonical(f.labels, uint32(of.Ref()))
 	f.to.Definitions = append(f.to.Definitions, f.labels[start:len(f.labels):len(f.labels)])
 	return at
 }

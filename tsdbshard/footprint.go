@@ -1,8 +1,6 @@
 package tsdbshard
 
 import (
-	"unsafe"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -20,12 +18,7 @@ type Footprint struct {
 
 // Sizes for Footprint. TestTheFootprintIsWhatTheHeapHolds compares them with the heap.
 const (
-	seriesPageBytes = int64(unsafe.Sizeof([pageRows]tableRow{}))
-	startsPageBytes = int64(unsafe.Sizeof([pageRows]int64{}))
-	labelPageBytes  = int64(unsafe.Sizeof([labelPageRows]labelRow{}))
-	// nameBytes, tenantBytes and familyBytes include an entry of a map.
-	nameBytes   = int64(unsafe.Sizeof(labelName{})) + 64
-	tenantBytes = int64(unsafe.Sizeof(tenant{})) + 320
+	// familyBytes includes an entry of a map.
 	familyBytes = 144
 
 	// A seal sorts the series. After that, it numbers their labels and builds the postings.
@@ -48,7 +41,7 @@ func (s *Shard) setFootprint(st *state) {
 	var f Footprint
 	var fill Fill
 	if st != nil {
-		f, fill = st.table.footprint(), st.table.fill()
+		f, fill = st.footprint(), st.fill()
 	}
 	if f != s.Footprint() {
 		s.footprint.Store(new(f))
@@ -58,14 +51,12 @@ func (s *Shard) setFootprint(st *state) {
 	}
 }
 
-func (t *table) footprint() Footprint {
-	l, series := &t.labels, int64(t.next)
+func (st *state) footprint() Footprint {
+	size, series := st.table.Size(), int64(st.table.Next())
 	return Footprint{
-		Series: series,
-		IndexBytes: t.slab.Bytes + t.slab.Beside + t.index.Bytes() + l.index.Bytes() +
-			int64(len(t.rows))*(seriesPageBytes+lifetimePageBytes) + int64(len(l.pages))*labelPageBytes + l.LongBytes() +
-			int64(len(l.names))*nameBytes + int64(len(t.tenants))*tenantBytes,
-		SealBytes: max(series*sortBytesPerSeries, series*sealBytesPerSeries+t.postings*sealBytesPerPosting) + int64(l.next)*sealBytesPerLabel,
+		Series:     series,
+		IndexBytes: size.Bytes + size.Pages*lifetimePageBytes + st.metadataBytes,
+		SealBytes:  max(series*sortBytesPerSeries, series*sealBytesPerSeries+size.Postings*sealBytesPerPosting) + size.Labels*sealBytesPerLabel,
 	}
 }
 
@@ -80,8 +71,8 @@ func (s *Shard) SeriesByTenant(sums map[quorate.TenantID]int64) {
 	if s.st == nil {
 		return
 	}
-	for _, tn := range s.st.table.tenants {
-		sums[tn.id] += int64(tn.info.series)
+	for _, tn := range s.st.table.Tenants() {
+		sums[tn.ID] += int64(tn.Info.Series)
 	}
 }
 
@@ -90,8 +81,8 @@ func (s *Shard) Describes(tenant quorate.TenantID, family string) (known bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st != nil {
-		if tn := s.st.table.byID[tenant]; tn != nil {
-			_, known = tn.info.metadata[family]
+		if tn := s.st.table.FindTenant(tenant); tn != nil {
+			_, known = tn.Info.Metadata[family]
 		}
 	}
 	return known

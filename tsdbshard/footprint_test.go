@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 func liveHeap() int64 {
@@ -23,14 +25,14 @@ func TestTheFootprintIsWhatTheHeapHolds(t *testing.T) {
 			return canonical("__name__", "m", "a", fmt.Sprint(i%9973), "b", fmt.Sprint(i%1009), "c", fmt.Sprint(i%7))
 		},
 	} {
-		before, series := liveHeap(), newTable()
+		before, series := liveHeap(), seriestable.New()
 		for i := range 100_000 {
-			if _, _, err := series.define(series.tenant(1), labelsOf(i)); err != nil {
+			if _, _, err := series.Define(series.AddTenant(1), labelsOf(i)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		held := liveHeap() - before
-		if got := series.footprint().IndexBytes; got < held*85/100 || got > held*130/100 {
+		if got := (&state{table: series}).footprint().IndexBytes; got < held*85/100 || got > held*130/100 {
 			t.Errorf("%s: the footprint is %d bytes, and the heap holds %d", name, got, held)
 		}
 	}

@@ -6,12 +6,12 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/quorate/quorate/tsdbshard/internal/slab"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // grouping selects the labels that identify a series' group, by the labels' numbers.
 type grouping struct {
-	catalog *catalog
+	catalog *seriestable.Catalog
 	names   []uint32 // the numbers of their names
 	except  bool     // all labels but these identify the group
 	builder labels.ScratchBuilder
@@ -23,9 +23,9 @@ type grouping struct {
 
 func (r *indexReader) grouping(names []string, except bool) grouping {
 	g := grouping{catalog: &r.tv.view.catalog, except: except}
-	r.locked(func(_ *table, tn *tenant) {
+	r.locked(func(_ *seriestable.Table, tn *seriestable.Tenant) {
 		for _, name := range names {
-			if n, ok := tn.names[name]; ok && int(n) < len(g.catalog.names) && !slices.Contains(g.names, n) {
+			if n, ok := tn.NameNumber(name); ok && n < g.catalog.NextName() && !slices.Contains(g.names, n) {
 				g.names = append(g.names, n)
 			}
 		}
@@ -33,18 +33,15 @@ func (r *indexReader) grouping(names []string, except bool) grouping {
 	return g
 }
 
+// PrefetchSeries must take a whole batch of the kernel.
+const _ = uint(seriestable.IDsAtOnce - chainsAtOnce)
+
 // Load brings the labels of at most chainsAtOnce series into the processor's cache, side by side.
 func (g *grouping) Load(refs []uint32) {
 	if len(g.names) == 0 && !g.except {
 		return
 	}
-	var all [chainsAtOnce]slab.Pos
-	for i, ref := range refs {
-		all[i] = g.catalog.rows[ref>>pageBits][ref&pageMask].labels
-	}
-	for _, at := range all[:len(refs)] {
-		g.loaded += at.From(g.catalog.slab)[0]
-	}
+	g.loaded += g.catalog.PrefetchSeries(refs)
 }
 
 // of returns the numbers of the labels that identify a series' group. They are valid until the next call.
@@ -53,14 +50,10 @@ func (g *grouping) of(ref uint32) []uint32 {
 		return nil
 	}
 	g.used = true
-	it, _ := g.catalog.ids(ref)
-	g.ids = slices.Grow(g.ids[:0], int(it.left))
-	ids, at := g.ids[:it.left], 0
-	for i := range ids {
-		var id uint64
-		id, at = slab.Uvarint(it.rest, at)
-		ids[i] = uint32(id)
-	}
+	it, _ := g.catalog.IDs(ref)
+	g.ids = slices.Grow(g.ids[:0], it.Len())
+	ids := g.ids[:it.Len()]
+	it.CopyTo(ids)
 	g.place(ids)
 	if !g.except {
 		for i, place := range g.places {
@@ -77,7 +70,7 @@ func (g *grouping) of(ref uint32) []uint32 {
 // place finds the names among the labels of a series. They are usually where the series before had
 // them. The other labels are then not looked up, which would wait for memory.
 func (g *grouping) place(ids []uint32) {
-	named := func(i int) bool { return i < len(ids) && slices.Contains(g.names, g.catalog.label(ids[i]).name) }
+	named := func(i int) bool { return i < len(ids) && slices.Contains(g.names, g.catalog.NameNumber(ids[i])) }
 	same := len(g.places) == len(g.names)
 	for _, i := range g.places {
 		same = same && named(i)
@@ -105,12 +98,12 @@ func (g *grouping) AppendKey(key []byte, ref uint32) ([]byte, error) {
 func (g *grouping) Labels(ref uint32) (labels.Labels, error) {
 	g.builder.Reset()
 	for _, id := range g.of(ref) {
-		g.builder.Add(g.catalog.name(id), g.catalog.value(id))
+		g.builder.Add(g.catalog.Name(id), g.catalog.Value(id))
 	}
 	return g.builder.Labels(), nil
 }
 
 // Pair returns the label of a number from AppendKey.
 func (g *grouping) Pair(id uint32) (name, value string, _ error) {
-	return g.catalog.name(id), g.catalog.value(id), nil
+	return g.catalog.Name(id), g.catalog.Value(id), nil
 }

@@ -1,6 +1,9 @@
 package tsdbshard
 
-import "github.com/quorate/quorate/tsdbshard/chunk"
+import (
+	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+)
 
 // image is a copy of a row at one moment. The data it refers to never changes.
 type image struct {
@@ -81,18 +84,18 @@ func (img *image) appendParts(g *gatherer, dst []part, blocks [][]byte) ([]part,
 
 // newestOf returns the newest in-order sample of a series in a frozen memcache,
 // and whether it has one.
-func (m *memcache) newestOf(ref uint32) (newestSample, bool) {
+func (m *memcache) newestOf(ref uint32) (seriestable.Newest, bool) {
 	row := m.rowIfAny(ref)
 	if row == nil {
-		return newestSample{}, false
+		return seriestable.Newest{}, false
 	}
 	if row.rows > 0 {
 		return row.tailIn(m.room.Blocks).last(), true
 	}
 	if x := m.extraIfAny(row); x != nil && !x.open.Empty() {
-		return newestSample{time: x.open.MaxTime(), bits: x.newestBits, start: x.newestStart, kind: kindHistogram}, true
+		return seriestable.Newest{Time: x.open.MaxTime(), Bits: x.newestBits, Start: x.newestStart, Kind: seriestable.KindHistogram}, true
 	}
-	return newestSample{}, false
+	return seriestable.Newest{}, false
 }
 
 // hasAny reports whether the memcache has any data of a series.

@@ -15,7 +15,6 @@ import (
 
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/internal/wire"
 )
 
 // indexRig returns a tenant with 300 series, half of them flushed. The refs of another
@@ -176,36 +175,6 @@ func TestLabelsOfSelectedSeriesAreCounted(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, series, n, "%v", matchers)
 		require.Equal(t, want, got, "%v", matchers)
-	}
-}
-
-// TestLabelOrderEqualsPrometheus compares the orders of canonical bytes and of a
-// table's series with labels.Compare, including cases in which comparing length
-// prefixes would give another order.
-func TestLabelOrderEqualsPrometheus(t *testing.T) {
-	long := string(slices.Repeat([]byte("v"), 300))
-	sets := [][]byte{
-		canonical("a", "b"), canonical("a", "bb"), canonical("a", "c"), canonical("aa", "b"), canonical("a", "b", "c", "d"),
-		canonical("a", "b", "cc", "a"), canonical("a", long), canonical("a", long+"v"), canonical("a", "w"), canonical("b", "a"),
-		canonical("a", "b", "c", "\xff"), canonical("a", "\x00"),
-	}
-	table := newTable()
-	for i, lset := range sets {
-		ref, isNew, err := table.define(table.tenant(1), lset)
-		require.NoError(t, err)
-		require.True(t, isNew)
-		require.EqualValues(t, i, ref)
-	}
-	c := table.catalog()
-	sign := func(x int) int { return max(-1, min(1, x)) }
-	for i, a := range sets {
-		for j, b := range sets {
-			want := sign(labels.Compare(labelsOf(a), labelsOf(b)))
-			require.Equal(t, want, sign(wire.CompareLabels(a, b)), "%q and %q", a, b)
-			x, _ := c.ids(uint32(i))
-			y, _ := c.ids(uint32(j))
-			require.Equal(t, want, sign(c.compareIDs(x, y)), "%q and %q", a, b)
-		}
 	}
 }
 

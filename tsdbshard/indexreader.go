@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/internal/idlist"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 const (
@@ -45,7 +46,7 @@ func (r *indexReader) Close() error { return nil }
 
 // locked runs f with the tenant and the series table under the shard's read
 // lock; f takes snapshots of lists and returns.
-func (r *indexReader) locked(f func(t *table, tn *tenant)) {
+func (r *indexReader) locked(f func(t *seriestable.Table, tn *seriestable.Tenant)) {
 	if r.tv.tenant == nil {
 		return
 	}
@@ -58,9 +59,9 @@ func (r *indexReader) locked(f func(t *table, tn *tenant)) {
 // values returns the labels of a name that the view shows, in the order of their first
 // series.
 func (r *indexReader) values(name string) (values idlist.Snapshot) {
-	r.locked(func(t *table, tn *tenant) {
-		if n, ok := tn.names[name]; ok {
-			values = t.labels.names[n].values.Snapshot(&t.slab, r.tv.view.catalog.nextLabel)
+	r.locked(func(t *seriestable.Table, tn *seriestable.Tenant) {
+		if n, ok := tn.NameNumber(name); ok {
+			values = t.LabelsOfName(n, r.tv.view.catalog.NextLabel())
 		}
 	})
 	return values
@@ -76,9 +77,9 @@ func (r *indexReader) lists(ids []uint32, f func(i int, l *idlist.Snapshot) erro
 	batch := make([]idlist.Snapshot, min(len(ids), listsAtOnce))
 	for from := 0; from < len(ids); from += listsAtOnce {
 		part := ids[from:min(from+listsAtOnce, len(ids))]
-		r.locked(func(t *table, _ *tenant) {
+		r.locked(func(t *seriestable.Table, _ *seriestable.Tenant) {
 			for i, id := range part {
-				batch[i] = t.labels.Snapshot(&t.labels.row(id).series, v.catalog.next)
+				batch[i] = t.SeriesOfLabel(id, v.catalog.Next())
 			}
 		})
 		for i := range part {
@@ -92,12 +93,8 @@ func (r *indexReader) lists(ids []uint32, f func(i int, l *idlist.Snapshot) erro
 
 // nameNumbers returns the numbers of the label names that the view shows.
 func (r *indexReader) nameNumbers() (numbers []uint32) {
-	r.locked(func(_ *table, tn *tenant) {
-		for _, n := range tn.names {
-			if int(n) < len(r.tv.view.catalog.names) {
-				numbers = append(numbers, n)
-			}
-		}
+	r.locked(func(_ *seriestable.Table, tn *seriestable.Tenant) {
+		numbers = tn.NameNumbers(r.tv.view.catalog.NextName())
 	})
 	return numbers
 }
@@ -106,12 +103,12 @@ func (r *indexReader) nameNumbers() (numbers []uint32) {
 func (r *indexReader) Symbols() index.StringIter {
 	var symbols []string
 	for _, n := range r.nameNumbers() {
-		name := r.tv.view.catalog.names[n].text
+		name := r.tv.view.catalog.NameText(n)
 		symbols = append(symbols, name)
 		values := r.values(name)
 		for c := values.Runs(); c.Next(); {
 			for id := c.Start; id < c.End; id++ {
-				symbols = append(symbols, r.tv.view.catalog.value(id))
+				symbols = append(symbols, r.tv.view.catalog.Value(id))
 			}
 		}
 	}
@@ -122,9 +119,9 @@ func (r *indexReader) Symbols() index.StringIter {
 // LabelNamesFor returns the label names of the series of a postings list, in order.
 func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]string, error) {
 	v := r.tv.view
-	seen := make([]bool, len(v.catalog.names))
+	seen := make([]bool, v.catalog.NextName())
 	names := []string{}
-	refs, all := make([]uint32, 0, 2*idsAtOnce), make([]uint32, 0, 32*idsAtOnce)
+	refs, all := make([]uint32, 0, 2*seriestable.IDsAtOnce), make([]uint32, 0, 32*seriestable.IDsAtOnce)
 	for more := p.Next(); more; refs, all = refs[:0], all[:0] {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -136,13 +133,13 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 			}
 			refs = append(refs, ref)
 		}
-		for _, ids := range v.catalog.eachIDs(refs) {
+		for _, ids := range v.catalog.EachIDs(refs) {
 			all = append(all, ids...)
 		}
 		for _, id := range all { // a short loop, as in eachIDs
-			if n := v.catalog.label(id).name; !seen[n] {
+			if n := v.catalog.NameNumber(id); !seen[n] {
 				seen[n] = true
-				names = append(names, v.catalog.names[n].text)
+				names = append(names, v.catalog.NameText(n))
 			}
 		}
 	}
@@ -153,7 +150,7 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 // Postings returns the series that have one of the values for a label.
 func (r *indexReader) Postings(ctx context.Context, name string, values ...string) (index.Postings, error) {
 	if all, _ := index.AllPostingsKey(); name == all && len(values) > 0 {
-		return r.Own(selection.Range(0, r.tv.view.catalog.next)).Postings(), nil
+		return r.Own(selection.Range(0, r.tv.view.catalog.Next())).Postings(), nil
 	}
 	return selection.PostingsOfValues(ctx, r, name, values)
 }
@@ -173,7 +170,7 @@ func positionOf(ref uint32) storage.SeriesRef { return storage.SeriesRef(ref) + 
 
 // ref is the inverse of positionOf.
 func (r *indexReader) ref(position storage.SeriesRef) (uint32, error) {
-	if position == 0 || position > storage.SeriesRef(r.tv.view.catalog.next) {
+	if position == 0 || position > storage.SeriesRef(r.tv.view.catalog.Next()) {
 		return 0, fmt.Errorf("series %d: %w", position, storage.ErrNotFound)
 	}
 	return uint32(position - 1), nil
@@ -212,7 +209,7 @@ func (r *indexReader) ShardedPostings(p index.Postings, shardIndex, shardCount u
 	}
 	var kept []storage.SeriesRef
 	for _, ref := range refs {
-		if labels.StableHash(r.tv.view.catalog.labelSet(ref))%shardCount == shardIndex {
+		if labels.StableHash(r.tv.view.catalog.LabelSet(ref))%shardCount == shardIndex {
 			kept = append(kept, positionOf(ref))
 		}
 	}
@@ -245,7 +242,7 @@ func (r *indexReader) Series(position storage.SeriesRef, builder *labels.Scratch
 	}
 	v := r.tv.view
 	builder.Reset()
-	v.catalog.addLabels(builder, ref)
+	v.catalog.AddLabels(builder, ref)
 	if metas == nil {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/internal/idlist"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // smallest keeps the smallest of the distinct strings that it is given, in memory for twice
@@ -45,9 +46,9 @@ func (r *indexReader) SortedLabelValues(ctx context.Context, name string, hints 
 	first := smallest{limit: limitOf(hints)}
 	first.values = make([]string, 0, min(len(ids), first.limit))
 	for some := range slices.Chunk(ids, listsAtOnce) {
-		r.tv.view.catalog.prefetch(some)
+		r.tv.view.catalog.Prefetch(some)
 		for _, id := range some {
-			first.add(r.tv.view.catalog.value(id))
+			first.add(r.tv.view.catalog.Value(id))
 		}
 	}
 	return first.sorted(), nil
@@ -61,7 +62,7 @@ func (r *indexReader) LabelValues(ctx context.Context, name string, hints *stora
 	}
 	values := make([]string, min(len(ids), limitOf(hints)))
 	for i := range values {
-		values[i] = r.tv.view.catalog.value(ids[i])
+		values[i] = r.tv.view.catalog.Value(ids[i])
 	}
 	return values, nil
 }
@@ -89,7 +90,7 @@ func (r *indexReader) matchingValues(ctx context.Context, name string, matchers 
 // if there are more series than labels, searches the list of each label.
 func (r *indexReader) valuesOf(ctx context.Context, series selection.Set, name string) (found []uint32, err error) {
 	list := r.values(name)
-	if uint64(series.Count()) == r.tv.info.series {
+	if uint64(series.Count()) == r.tv.info.Series {
 		return list.AppendAll(nil), nil
 	}
 	count := list.Count()
@@ -126,16 +127,16 @@ func (r *indexReader) valuesOfRuns(series selection.Set, name string, maxRuns in
 	v, ref, done := r.tv.view, uint32(0), 0
 	for len(series) > 0 && len(found) < min(tries+done/shortRun, maxRuns) {
 		ref = max(ref, series[0].Start)
-		it, _ := v.catalog.ids(ref)
-		id, has := it.next()
-		for has && v.catalog.name(id) != name {
-			id, has = it.next()
+		it, _ := v.catalog.IDs(ref)
+		id, has := it.Next()
+		for has && v.catalog.Name(id) != name {
+			id, has = it.Next()
 		}
 		if !has {
 			break
 		}
 		var list idlist.Snapshot
-		r.locked(func(t *table, _ *tenant) { list = t.labels.Snapshot(&t.labels.row(id).series, v.catalog.next) })
+		r.locked(func(t *seriestable.Table, _ *seriestable.Tenant) { list = t.SeriesOfLabel(id, v.catalog.Next()) })
 		run := list.Runs()
 		run.Seek(ref)
 		for i := 0; i < len(series) && series[i].Start < run.End; i++ {
@@ -161,7 +162,7 @@ func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matche
 		return names, nil
 	}
 	for _, n := range r.nameNumbers() {
-		if name := r.tv.view.catalog.names[n].text; r.anyHas(ctx, series, name) {
+		if name := r.tv.view.catalog.NameText(n); r.anyHas(ctx, series, name) {
 			names = append(names, name)
 		}
 	}

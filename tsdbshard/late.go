@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
@@ -15,24 +16,24 @@ import (
 // which saves 12 % in BenchmarkBacklog.
 func (w *batchWriter) overtakenFloats() (int, error) {
 	b := w.batch
-	s := newestSample{kind: kindFloat}
+	s := seriestable.Newest{Kind: seriestable.KindFloat}
 	var stored selection.Lifetime // the time of s
 	for i, row := range b.Series {
 		ref, t := w.ref(row), b.Timestamps[i]
-		known := w.st.table.row(ref)
-		if t >= known.time || known.flags&rowKindMask == uint32(kindNone) {
+		known := w.st.table.Row(ref)
+		if t >= known.Time || known.Kind() == seriestable.KindNone {
 			return i, nil
 		}
-		if i == 0 || t != s.time {
+		if i == 0 || t != s.Time {
 			if !w.st.bounds.Range.Contains(t) {
 				return i, nil
 			}
 			w.stored(t)
-			s.time, stored = t, w.st.lifetimes.clock.Lifetime(t, t)
+			s.Time, stored = t, w.st.lifetimes.clock.Lifetime(t, t)
 		}
-		s.bits = math.Float64bits(b.Values[i])
+		s.Bits = math.Float64bits(b.Values[i])
 		if len(b.StartTimestamps) > 0 {
-			s.start = b.StartTimestamps[i]
+			s.Start = b.StartTimestamps[i]
 		}
 		w.st.makeRoom() // the row may end a stage of histograms
 		w.st.lifetimes.add(ref, stored)
@@ -48,9 +49,9 @@ func (w *batchWriter) overtakenFloats() (int, error) {
 // addLate stages a sample that is older than its series' newest. histogram is its encoding, or nil for
 // a float. If a staged sample has the same timestamp, nothing changes, since the first one wins.
 // Timestamps in older runs are not checked here: reads resolve them by age.
-func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept bool, _ error) {
+func (m *memcache) addLate(ref uint32, s *seriestable.Newest, histogram []byte) (kept bool, _ error) {
 	var kind stageKind
-	if s.start != 0 {
+	if s.Start != 0 {
 		kind = stageStarted
 	}
 	if histogram != nil {
@@ -61,10 +62,10 @@ func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept 
 		if row.extra == 0 {
 			m.series++
 		}
-		m.beginStage(row, kind, s.time, 0)
+		m.beginStage(row, kind, s.Time, 0)
 	}
 	st := row.stageIn(m.room.Blocks)
-	offset, near := st.offsetOf(s.time)
+	offset, near := st.offsetOf(s.Time)
 	switch {
 	case near && st.has(offset):
 		return false, nil
@@ -74,12 +75,12 @@ func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept 
 			return false, err
 		}
 		m.releaseStage(row)
-		m.beginStage(row, kind, s.time, run)
+		m.beginStage(row, kind, s.Time, run)
 		offset = 0
 	case int(st.rows) == st.capacity():
 		m.growStage(row)
 	}
-	value := s.bits
+	value := s.Bits
 	if histogram != nil {
 		value = m.stageHistogram(histogram)
 	}
@@ -87,7 +88,7 @@ func (m *memcache) addLate(ref uint32, s *newestSample, histogram []byte) (kept 
 	binary.LittleEndian.PutUint32(b, uint32(offset))
 	binary.LittleEndian.PutUint64(b[4:], value)
 	if row.staged.kind&stageStarted != 0 {
-		binary.LittleEndian.PutUint64(b[stageRowBytes:], uint64(s.start))
+		binary.LittleEndian.PutUint64(b[stageRowBytes:], uint64(s.Start))
 	}
 	row.staged.rows++
 	return true, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
@@ -60,7 +61,7 @@ func TestViewsKeepTheirLateSamples(t *testing.T) {
 func TestLateSamplesAtBothEndsOfTimeKeepTheirOrder(t *testing.T) {
 	var m memcache
 	for _, at := range []int64{math.MaxInt64 - 2, math.MinInt64} { // their difference overflows to 3
-		_, err := m.addLate(0, &newestSample{time: at}, nil)
+		_, err := m.addLate(0, &seriestable.Newest{Time: at}, nil)
 		require.NoError(t, err)
 	}
 	img, _ := m.imageOf(0)

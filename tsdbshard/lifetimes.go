@@ -7,14 +7,18 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 const (
 	// lifetimeGroup is how many consecutive series also have a common lifetime. Series that began together
 	// mostly end together, so a query skips most groups.
 	lifetimeGroup = 256
-	// lifetimePageBytes is the memory of the lifetimes of a page of the table.
-	lifetimePageBytes = 4 * (pageRows + pageRows/lifetimeGroup)
+	// Lifetimes have a page for each page of the table.
+	lifetimePageBits  = seriestable.PageBits
+	lifetimePageRows  = 1 << lifetimePageBits
+	lifetimePageMask  = lifetimePageRows - 1
+	lifetimePageBytes = 4 * (lifetimePageRows + lifetimePageRows/lifetimeGroup)
 	// runsPerLock is how many runs of series, each within a page, a reader checks under one lock.
 	runsPerLock = 1024
 )
@@ -26,7 +30,7 @@ const (
 // blocks; see loadedLifetimes. The shard's lock guards all fields.
 type lifetimes struct {
 	clock  selection.Clock // never changes once there are series
-	series []*[pageRows]selection.Lifetime
+	series []*[lifetimePageRows]selection.Lifetime
 	groups []selection.Lifetime
 }
 
@@ -36,20 +40,20 @@ func (st *state) growLifetimes() {
 	if len(l.series) == 0 {
 		l.clock = selection.NewClock(st.bounds.Range)
 	}
-	for ref := uint32(len(l.series)) * pageRows; ref < t.next; ref++ {
-		if ref%pageRows == 0 {
-			l.series = append(l.series, new([pageRows]selection.Lifetime))
-			l.groups = append(l.groups, make([]selection.Lifetime, pageRows/lifetimeGroup)...)
+	for ref := uint32(len(l.series)) * lifetimePageRows; ref < t.Next(); ref++ {
+		if ref%lifetimePageRows == 0 {
+			l.series = append(l.series, new([lifetimePageRows]selection.Lifetime))
+			l.groups = append(l.groups, make([]selection.Lifetime, lifetimePageRows/lifetimeGroup)...)
 		}
-		if row := t.row(ref); row.flags&rowKindMask != uint32(kindNone) {
-			l.addSample(ref, row.time)
+		if row := t.Row(ref); row.Kind() != seriestable.KindNone {
+			l.addSample(ref, row.Time)
 		}
 	}
 }
 
 // add extends the lifetime of a series.
 func (l *lifetimes) add(ref uint32, more selection.Lifetime) {
-	series, group := &l.series[ref>>pageBits][ref&pageMask], &l.groups[ref/lifetimeGroup]
+	series, group := &l.series[ref>>lifetimePageBits][ref&lifetimePageMask], &l.groups[ref/lifetimeGroup]
 	*series, *group = series.Union(more), group.Union(more)
 }
 
@@ -65,17 +69,17 @@ func (r *indexReader) hasRange() bool {
 func (r *indexReader) Scope(candidates int) (scope selection.Set) {
 	const groupsPerCandidate = 16 // take the same time
 	v := r.tv.view
-	groups := int((v.catalog.next + lifetimeGroup - 1) / lifetimeGroup)
+	groups := int((v.catalog.Next() + lifetimeGroup - 1) / lifetimeGroup)
 	if !r.hasRange() || candidates*groupsPerCandidate < groups {
-		return selection.Range(0, v.catalog.next)
+		return selection.Range(0, v.catalog.Next())
 	}
 	r.loadedFiles() // extends the groups
-	r.locked(func(*table, *tenant) {
+	r.locked(func(*seriestable.Table, *seriestable.Tenant) {
 		l := &v.st.lifetimes
 		scope = l.clock.Window(r.tv.mint, r.tv.maxt).AppendLive(nil, 0, l.groups[:groups])
 	})
 	for i, run := range scope {
-		scope[i] = selection.Run{Start: run.Start * lifetimeGroup, End: min(run.End*lifetimeGroup, v.catalog.next)}
+		scope[i] = selection.Run{Start: run.Start * lifetimeGroup, End: min(run.End*lifetimeGroup, v.catalog.Next())}
 	}
 	return scope
 }
@@ -107,7 +111,7 @@ func (r *indexReader) knownLive(series selection.Set) selection.Set {
 		window := l.clock.Window(r.tv.mint, r.tv.maxt)
 		for i := 0; i < runsPerLock && len(series) > 0; i++ {
 			ref = max(ref, series[0].Start)
-			page := l.series[ref>>pageBits][ref&pageMask:]
+			page := l.series[ref>>lifetimePageBits][ref&lifetimePageMask:]
 			if page = page[:min(len(page), int(series[0].End-ref))]; len(page) > 1 {
 				live = window.AppendLive(live, ref, page)
 			} else if window.Overlaps(page[0]) { // as for most series of a metric
@@ -156,7 +160,7 @@ func (r *indexReader) loadedFiles() (files []*blockFile) {
 			defer v.shard.mu.Unlock()
 			l := &v.st.lifetimes
 			for _, p := range pages {
-				for g := p.FirstRef / lifetimeGroup; g*lifetimeGroup < min(p.EndRef, v.catalog.next); g++ {
+				for g := p.FirstRef / lifetimeGroup; g*lifetimeGroup < min(p.EndRef, v.catalog.Next()); g++ {
 					l.groups[g] = l.groups[g].Union(l.clock.Lifetime(p.MinTime, p.MaxTime))
 				}
 			}
@@ -194,7 +198,7 @@ func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series se
 		v.shard.mu.Lock()
 		l := &v.st.lifetimes
 		for _, row := range rows {
-			for ref := row.FirstRef; ref < min(row.EndRef, v.catalog.next); ref++ {
+			for ref := row.FirstRef; ref < min(row.EndRef, v.catalog.Next()); ref++ {
 				l.add(ref, l.clock.Lifetime(row.MinTime, row.MaxTime))
 			}
 		}

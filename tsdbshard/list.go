@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 const (
@@ -113,7 +114,7 @@ func (l *lister) list(b *listedBlock) error {
 		}
 	}
 	for b.series = live; len(b.series) > 0 && !b.page.IsFull(); {
-		b.series = b.series[l.writeSome(b.series[:min(len(b.series), idsAtOnce)], &b.page):]
+		b.series = b.series[l.writeSome(b.series[:min(len(b.series), seriestable.IDsAtOnce)], &b.page):]
 	}
 	return nil
 }
@@ -121,13 +122,13 @@ func (l *lister) list(b *listedBlock) error {
 // writeSome writes up to idsAtOnce series until the page is full, and returns their number. It loads
 // their labels side by side, because most of the time goes into waiting for memory.
 func (l *lister) writeSome(refs []uint32, page *listing.Page) (written int) {
-	var ends [idsAtOnce]int
+	var ends [seriestable.IDsAtOnce]int
 	l.ids = l.ids[:0]
-	for i, ids := range l.view.catalog.eachIDs(refs) {
+	for i, ids := range l.view.catalog.EachIDs(refs) {
 		l.ids = append(l.ids, ids...)
 		ends[i] = len(l.ids)
 	}
-	l.view.catalog.prefetch(l.ids)
+	l.view.catalog.Prefetch(l.ids)
 	for start := 0; written < len(refs) && !page.IsFull(); written++ {
 		l.write(l.ids[start:ends[written]], page)
 		start = ends[written]
@@ -144,7 +145,7 @@ func (l *lister) write(ids []uint32, page *listing.Page) {
 			page.Again(l.labels[i].place)
 			continue
 		}
-		l.labels[i] = listedLabel{id, page.Label(l.view.catalog.name(id), l.view.catalog.value(id))}
+		l.labels[i] = listedLabel{id, page.Label(l.view.catalog.Name(id), l.view.catalog.Value(id))}
 	}
 	page.End()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/query/listing"
 	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // targetsTenant comes after so many others that its index takes two bytes.
@@ -132,7 +133,7 @@ func TestAListOfLongSeriesContinuesOnTheNextPage(t *testing.T) {
 	require.NoError(t, v.List(t.Context(), 1, 2, 3, matchers, workers.New(2), func(page *listing.Page) error {
 		var listed []map[string]string
 		err := json.Unmarshal([]byte("["+string(page.Text)+"]"), &listed)
-		require.Less(t, len(listed), idsAtOnce)
+		require.Less(t, len(listed), seriestable.IDsAtOnce)
 		for _, ls := range listed {
 			got = append(got, ls["i"])
 		}

@@ -1,7 +1,6 @@
 package tsdbshard
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // loadState builds the state that a manifest's payload describes. It reads the files'
@@ -25,7 +25,7 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	}
 	st := &state{
 		bounds: m.bounds, seal: m.seal, applied: index, loadedIndex: index, manifestIndex: index,
-		lastWrite: m.lastWrite, changes: newChanges(m.bounds.Range), refusals: refusals{after: index}, table: newTable(), live: &memcache{}, tombstones: m.tombstones,
+		lastWrite: m.lastWrite, changes: newChanges(m.bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.tombstones,
 	}
 	defer func() {
 		if err != nil {
@@ -39,7 +39,7 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 			return nil, err
 		}
 		e := &m.files[i]
-		f, err := s.openBlockFile(e, st.table.next)
+		f, err := s.openBlockFile(e, st.table.Next())
 		if err != nil {
 			return nil, err
 		}
@@ -47,31 +47,31 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 		// A delete before the end of this file clears the newest samples that older
 		// files recorded. Those in this file were written after the delete was applied.
 		for _, t := range m.tombstones.after(before).until(e.hi) {
-			st.table.forget(t.series.below(st.table.next))
+			forgetNewest(st.table, t.series.below(st.table.Next()))
 		}
 		before = e.hi
-		if hashes, err = st.table.load(hashes, f.delta); err == nil {
+		if hashes, err = st.table.Load(hashes, f.delta); err == nil {
 			err = st.loadFile(f)
 		}
 		if err != nil {
 			return nil, f.read(err)
 		}
 	}
-	if err := st.table.indexLoaded(hashes); err != nil {
+	if err := st.table.IndexLoaded(hashes); err != nil {
 		return nil, fmt.Errorf("blocks in %s: %w", s.cfg.Dir, err)
 	}
 	for _, t := range m.tombstones.after(before) {
-		st.table.forget(t.series.below(st.table.next))
+		forgetNewest(st.table, t.series.below(st.table.Next()))
 	}
-	if st.table.next != m.next {
-		return nil, fmt.Errorf("shard manifest: %w: next ref %d, the files define %d", ErrDamaged, m.next, st.table.next)
+	if st.table.Next() != m.next {
+		return nil, fmt.Errorf("shard manifest: %w: next ref %d, the files define %d", ErrDamaged, m.next, st.table.Next())
 	}
 	for _, r := range m.tenants {
-		tn := st.table.byID[r.tenant]
+		tn := st.table.FindTenant(r.tenant)
 		if tn == nil {
 			return nil, fmt.Errorf("shard manifest: %w: tenant %v has samples but no series", ErrDamaged, r.tenant)
 		}
-		tn.info.add(r.mint, r.maxt)
+		tn.Info.Add(r.mint, r.maxt)
 	}
 	st.filesNext = m.next
 	st.noteForgotten() // the files do not record earlier deletes
@@ -82,51 +82,17 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 func (st *state) loadFile(f *blockFile) error {
 	t := st.table
 	err := f.delta.Newest(func(ref uint32, n block.Newest) error {
-		if ref >= t.next {
+		if ref >= t.Next() {
 			return fmt.Errorf("%w: series %d is not defined", ErrDamaged, ref)
 		}
-		t.setNewest(ref, &newestSample{time: n.Time, bits: n.Bits, start: n.Start, kind: valueKind(n.Kind)})
+		t.SetNewest(ref, &seriestable.Newest{Time: n.Time, Bits: n.Bits, Start: n.Start, Kind: seriestable.Kind(n.Kind)})
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 	return f.delta.Metadata(func(id quorate.TenantID, m wire.Metadata) error {
-		st.setMetadata(t.tenant(id), m)
-		return nil
-	})
-}
-
-// load adds the series that a block defines, and appends their hashes for indexLoaded.
-func (t *table) load(hashes []uint32, d *block.Delta) ([]uint32, error) {
-	var tn *tenant
-	says := d.Summary()
-	hashes = slices.Grow(hashes, int(min(uint64(says.Series), says.Bytes)))
-	err := d.ScanDefinitions(func(ref uint32, id quorate.TenantID, canonical []byte) error {
-		if ref != t.next {
-			return fmt.Errorf("%w: series %d of tenant %v is defined as %d", ErrDamaged, t.next, id, ref)
-		}
-		if tn == nil || tn.id != id {
-			tn = t.tenant(id)
-		}
-		tn.info.series++
-		hashes = append(hashes, t.key.Hash(tn.id, canonical))
-		_, err := t.add(tn, canonical)
-		return err
-	})
-	return hashes, err
-}
-
-// indexLoaded builds the index from the hashes of all series, and checks that none is defined twice.
-func (t *table) indexLoaded(hashes []uint32) error {
-	if len(hashes) == 0 {
-		return nil
-	}
-	c := t.catalog()
-	return t.index.Fill(hashes, func(first, second uint32) error {
-		if t.tenantOf(first) == t.tenantOf(second) && bytes.Equal(c.appendCanonical(nil, first), c.appendCanonical(nil, second)) {
-			return fmt.Errorf("%w: series %d is defined again as %d", ErrDamaged, first, second)
-		}
+		st.setMetadata(t.AddTenant(id), m)
 		return nil
 	})
 }

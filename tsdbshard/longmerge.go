@@ -73,11 +73,12 @@ func (s *Shard) beginMerge() (*longMerge, *deltaSource) {
 	retainAll(files)
 	src := &deltaSource{
 		set: s.cfg.Set, lo: files[0].entry.lo, hi: files[len(files)-1].entry.hi, files: files,
-		firstRef: definedBefore(st.files[:m.from]), catalog: st.table.catalog(),
+		firstRef: definedBefore(st.files[:m.from]), catalog: st.table.Catalog(),
 	}
-	src.catalog.next, src.tombstones = definedBefore(st.files[:m.to]), st.tombstones.until(src.hi) // later ones mask the result
-	for _, tn := range st.table.tenants {
-		src.tenants = append(src.tenants, tn.id)
+	src.catalog.CutAt(definedBefore(st.files[:m.to]))
+	src.tombstones = st.tombstones.until(src.hi) // later ones mask the result
+	for _, tn := range st.table.Tenants() {
+		src.tenants = append(src.tenants, tn.ID)
 	}
 	src.check = func() error {
 		if !m.compacts && !s.cfg.hasRoom(0) { // flushes and seals may have taken it since the start

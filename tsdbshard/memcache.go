@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
@@ -186,9 +187,9 @@ func (m *memcache) extraOf(row *memRow) *rowExtra {
 // appendFloat appends an in-order float. before is the series' previous newest sample.
 // If the tail has samples, before is the last of them: a delete, which clears the
 // newest sample, also ends the memcache.
-func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
+func (m *memcache) appendFloat(ref uint32, before, s *seriestable.Newest) {
 	row := m.row(ref)
-	step := uint64(s.time) - uint64(before.time)
+	step := uint64(s.Time) - uint64(before.Time)
 	switch {
 	case row.rows == 0:
 		m.beginTail(row, s)
@@ -200,12 +201,12 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 	case row.rows == 1 && step <= math.MaxUint32:
 		row.step = uint32(step)
 	}
-	if step != uint64(row.step) || s.start != before.start {
+	if step != uint64(row.step) || s.Start != before.Start {
 		m.appendOdd(row, before, s, step)
 		return
 	}
 	room := row.tail.From(m.room.Blocks)[row.used:row.size]
-	kind := kindOf(s.bits, before.bits)
+	kind := kindOf(s.Bits, before.Bits)
 	if n := valueBytes[kind&3]; n > uint(len(room)) {
 		if !m.growTail(row, n) {
 			m.sealTail(row)
@@ -214,27 +215,27 @@ func (m *memcache) appendFloat(ref uint32, before, s *newestSample) {
 		}
 		room = row.tail.From(m.room.Blocks)[row.used:row.size]
 	}
-	row.used += uint8(putValue(room, kind, s.bits))
+	row.used += uint8(putValue(room, kind, s.Bits))
 	row.kinds |= uint32(kind) << (2 * row.rows)
 	row.rows++
 }
 
 // appendOdd appends a float that does not match its tail's step or has another start
 // timestamp than the one before.
-func (m *memcache) appendOdd(row *memRow, before, s *newestSample, step uint64) {
-	kind, jitter, restart := kindOf(s.bits, before.bits), int64(step-uint64(row.step)), s.start-before.start
+func (m *memcache) appendOdd(row *memRow, before, s *seriestable.Newest, step uint64) {
+	kind, jitter, restart := kindOf(s.Bits, before.Bits), int64(step-uint64(row.step)), s.Start-before.Start
 	n := valueBytes[kind&3] + varintBytes(jitter)
 	if row.started {
 		n += varintBytes(restart)
 	}
 	tooLong := uint(row.used)+n > uint(row.size) && !m.growTail(row, n)
-	if tooLong || s.start != 0 && !row.started {
+	if tooLong || s.Start != 0 && !row.started {
 		m.sealTail(row)
 		m.beginTail(row, s)
 		return
 	}
 	room := row.tail.From(m.room.Blocks)[row.used:row.size]
-	room = room[putValue(room, kind, s.bits):]
+	room = room[putValue(room, kind, s.Bits):]
 	if room = room[binary.PutVarint(room, jitter):]; row.started {
 		binary.PutVarint(room, restart)
 	}
@@ -245,7 +246,7 @@ func (m *memcache) appendOdd(row *memRow, before, s *newestSample, step uint64) 
 }
 
 // beginTail writes the first sample into an empty tail.
-func (m *memcache) beginTail(row *memRow, s *newestSample) {
+func (m *memcache) beginTail(row *memRow, s *seriestable.Newest) {
 	if row.extra != 0 {
 		if x := m.extraIfAny(row); !x.open.Empty() {
 			row.last = m.putHistograms(row.last, x.open.Chunk())
@@ -253,12 +254,12 @@ func (m *memcache) beginTail(row *memRow, s *newestSample) {
 		}
 	}
 	var buf [tailTimeBytes + maxTailSample]byte
-	b := binary.LittleEndian.AppendUint64(buf[:0], uint64(s.time))
-	kind := kindOf(s.bits, 0)
-	b = buf[:len(b)+int(putValue(buf[len(b):], kind, s.bits))]
+	b := binary.LittleEndian.AppendUint64(buf[:0], uint64(s.Time))
+	kind := kindOf(s.Bits, 0)
+	b = buf[:len(b)+int(putValue(buf[len(b):], kind, s.Bits))]
 	row.tailShape = tailShape{kinds: uint32(kind), rows: 1}
-	if s.start != 0 {
-		b = binary.AppendVarint(append(b, 0), s.start) // a step of zero
+	if s.Start != 0 {
+		b = binary.AppendVarint(append(b, 0), s.Start) // a step of zero
 		row.odd, row.started = 1, true
 	}
 	row.used = 0
@@ -304,7 +305,7 @@ var runColumns = sync.Pool{New: func() any { return new(chunk.Columns) }}
 
 // appendRun compresses a series' tail, which is not empty, and the in-order floats that follow it into
 // full chunks. Flushes and the seal can copy these. The newest float begins the next tail.
-func (m *memcache) appendRun(ref uint32, times []int64, values []float64, newest *newestSample) {
+func (m *memcache) appendRun(ref uint32, times []int64, values []float64, newest *seriestable.Newest) {
 	row, floats := m.row(ref), runColumns.Get().(*chunk.Columns)
 	defer runColumns.Put(floats)
 	floats.Reset()

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // TestTailsGiveBackWhatWasAppended appends floats of all kinds to one series of
@@ -17,7 +18,7 @@ import (
 func TestTailsGiveBackWhatWasAppended(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var m memcache
-		var newest newestSample
+		var newest seriestable.Newest
 		var all []sample
 		step := rapid.OneOf(rapid.Just(int64(15_000)), rapid.Int64Range(1, 40_000), rapid.Int64Range(1, 1<<50))
 		value := rapid.OneOf(rapid.SampledFrom(testValues()), rapid.Float64(), rapid.Map(rapid.IntRange(0, 300), func(i int) float64 { return float64(i) }))
@@ -30,7 +31,7 @@ func TestTailsGiveBackWhatWasAppended(t *testing.T) {
 				s.ST = start.Draw(t, "start")
 			}
 			at += step.Draw(t, "step")
-			next := newestSample{time: s.T, bits: math.Float64bits(s.V), start: s.ST, kind: kindFloat}
+			next := seriestable.Newest{Time: s.T, Bits: math.Float64bits(s.V), Start: s.ST, Kind: seriestable.KindFloat}
 			m.appendFloat(3, &newest, &next)
 			newest = next
 			all = append(all, s)
@@ -130,11 +131,11 @@ func TestRoomIsUsedAgain(t *testing.T) {
 // TestSeriesOfAScrapeShareTheirTimes counts the bytes of what is stored.
 func TestSeriesOfAScrapeShareTheirTimes(t *testing.T) {
 	var m memcache
-	newest := make([]newestSample, 200)
+	newest := make([]seriestable.Newest, 200)
 	// Odd series are of another scrape than even ones.
 	for round := range int64(2*tailRows + 1) {
 		for ref := range newest {
-			s := newestSample{time: round*15_000 + int64(ref%2)*(7000+round*round), bits: math.Float64bits(float64(ref)), kind: kindFloat}
+			s := seriestable.Newest{Time: round*15_000 + int64(ref%2)*(7000+round*round), Bits: math.Float64bits(float64(ref)), Kind: seriestable.KindFloat}
 			m.appendFloat(uint32(ref), &newest[ref], &s)
 			newest[ref] = s
 		}

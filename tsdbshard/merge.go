@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 const (
@@ -30,6 +31,8 @@ const (
 	anyWeight   = math.MaxUint64
 	// definitionWeight is the weight of a series' definition in a file, in samples.
 	definitionWeight = 32
+	// refsPerCheck is how many series a merge writes before it checks again whether it must stop.
+	refsPerCheck = 1024
 	// maxTombstones and maxTombstoneBytes limit the tombstones. Beyond them, the next
 	// flush begins a compaction. No delete is refused because of them.
 	maxTombstones     = 128
@@ -54,7 +57,7 @@ func filesToMerge(files []*blockFile, src *deltaSource, extra uint64) []*blockFi
 
 // weights returns the weight of a flush's new data, and the most that it may write.
 func (src *deltaSource) weights(extra uint64) (own, most uint64) {
-	own = definitionWeight * uint64(src.catalog.next-src.firstRef)
+	own = definitionWeight * uint64(src.catalog.Next()-src.firstRef)
 	for _, m := range src.frozen {
 		own += m.samples
 	}
@@ -103,7 +106,7 @@ type deltaSource struct {
 	tombstones tombstoneList
 	// Series [firstRef, next) are defined in the block.
 	firstRef uint32
-	catalog  catalog
+	catalog  seriestable.Catalog
 	tenants  []quorate.TenantID // by index
 	// check is called periodically and returns an error to stop.
 	check func() error
@@ -111,7 +114,7 @@ type deltaSource struct {
 
 // empty reports whether there is nothing to write.
 func (src *deltaSource) empty() bool {
-	return src.firstRef == src.catalog.next && len(src.frozen) == 0 && len(src.files) == 0
+	return src.firstRef == src.catalog.Next() && len(src.frozen) == 0 && len(src.files) == 0
 }
 
 // deltaMerger writes one delta block.
@@ -199,23 +202,23 @@ func (m *deltaMerger) definitions(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.define(ctx, end, m.src.catalog.next)
+	return m.define(ctx, end, m.src.catalog.Next())
 }
 
 func (m *deltaMerger) tenantOf(ref uint32) quorate.TenantID {
-	return m.src.tenants[m.src.catalog.tenantOf(ref)]
+	return m.src.tenants[m.src.catalog.TenantOf(ref)]
 }
 
 // define writes the series of [from, to) from the table.
 func (m *deltaMerger) define(ctx context.Context, from, to uint32) error {
 	var canonical []byte
 	for ref := from; ref < to; ref++ {
-		if ref&pageMask == 0 {
+		if ref%refsPerCheck == 0 {
 			if err := m.goOn(ctx); err != nil {
 				return err
 			}
 		}
-		canonical = m.src.catalog.appendCanonical(canonical[:0], ref)
+		canonical = m.src.catalog.AppendCanonical(canonical[:0], ref)
 		if err := m.w.Define(m.tenantOf(ref), canonical); err != nil {
 			return err
 		}
@@ -225,9 +228,9 @@ func (m *deltaMerger) define(ctx context.Context, from, to uint32) error {
 
 // series writes the samples of each series, merged over files and memcaches.
 func (m *deltaMerger) series(ctx context.Context) error {
-	for ref := uint32(0); ref < m.src.catalog.next; ref++ {
+	for ref := uint32(0); ref < m.src.catalog.Next(); ref++ {
 		var err error
-		if ref&pageMask == 0 {
+		if ref%refsPerCheck == 0 {
 			err = m.goOn(ctx)
 		} else {
 			err = m.job.Yield(ctx)
@@ -245,14 +248,14 @@ func (m *deltaMerger) series(ctx context.Context) error {
 func (m *deltaMerger) row(ref uint32) error {
 	gone := m.src.tombstones.of(ref)
 	m.parts = m.parts[:0]
-	var newest newestSample
+	var newest seriestable.Newest
 	var err error
 	for _, r := range m.rows {
 		if !r.more || r.Ref() != ref {
 			continue
 		}
 		if n := r.Newest(); n.Kind != 0 && len(gone.after(r.file.entry.hi)) == 0 {
-			newest = newestSample{time: n.Time, bits: n.Bits, start: n.Start, kind: valueKind(n.Kind)}
+			newest = seriestable.Newest{Time: n.Time, Bits: n.Bits, Start: n.Start, Kind: seriestable.Kind(n.Kind)}
 		}
 		if m.parts, err = r.take(m.g, m.parts, gone); err != nil {
 			return err
@@ -267,7 +270,7 @@ func (m *deltaMerger) row(ref uint32) error {
 			return err
 		}
 	}
-	if len(m.parts) == 0 && newest.kind == kindNone {
+	if len(m.parts) == 0 && newest.Kind == seriestable.KindNone {
 		return nil
 	}
 	switch {
@@ -281,7 +284,7 @@ func (m *deltaMerger) row(ref uint32) error {
 	if err != nil {
 		return err
 	}
-	return m.w.MetricRow(ref, m.src.catalog.metricOf(ref), block.Newest{Kind: uint8(newest.kind), Time: newest.time, Bits: newest.bits, Start: newest.start}, m.chunks)
+	return m.w.MetricRow(ref, m.src.catalog.MetricOf(ref), block.Newest{Kind: uint8(newest.Kind), Time: newest.Time, Bits: newest.Bits, Start: newest.Start}, m.chunks)
 }
 
 // isHalfFull reports whether a chunk is copied into a merged block unchanged. Shorter ones
@@ -362,7 +365,7 @@ func (m *deltaMerger) exemplars(ctx context.Context) error {
 	var list []exemplarRow
 	var out []block.Exemplar
 	for i, ref := range slices.Compact(refs) {
-		if i&pageMask == 0 {
+		if i%refsPerCheck == 0 {
 			if err := m.goOn(ctx); err != nil {
 				return err
 			}

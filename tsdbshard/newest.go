@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // Package replicas reaches these methods by a type assertion, which keeps them out of the released API.
@@ -12,9 +13,9 @@ import (
 // NewestTimes calls visit with the time (ms) of the newest sample of each series that has one.
 // visit runs under the shard's read lock.
 func (r *indexReader) NewestTimes(series selection.Set, visit func(t int64)) {
-	r.eachRow(series, func(row *tableRow) {
-		if row.flags&rowKindMask != uint32(kindNone) {
-			visit(row.time)
+	r.eachRow(series, func(row *seriestable.Row) {
+		if row.Kind() != seriestable.KindNone {
+			visit(row.Time)
 		}
 	})
 }
@@ -25,8 +26,8 @@ func (r *indexReader) CountActive(series selection.Set, now int64) (n int) {
 		return series.Count()
 	}
 	var at activity
-	r.locked(func(*table, *tenant) { at = r.tv.view.st.activity(now) })
-	r.eachRow(series, func(row *tableRow) {
+	r.locked(func(*seriestable.Table, *seriestable.Tenant) { at = r.tv.view.st.activity(now) })
+	r.eachRow(series, func(row *seriestable.Row) {
 		if at.of(row) {
 			n++
 		}
@@ -34,13 +35,13 @@ func (r *indexReader) CountActive(series selection.Set, now int64) (n int) {
 	return n
 }
 
-func (r *indexReader) eachRow(series selection.Set, visit func(*tableRow)) {
+func (r *indexReader) eachRow(series selection.Set, visit func(*seriestable.Row)) {
 	for len(series) > 0 {
 		var some selection.Set
 		some, series = series.Split(series[0].Start + rowsPerLock)
-		r.locked(func(t *table, _ *tenant) {
+		r.locked(func(t *seriestable.Table, _ *seriestable.Tenant) {
 			for ref := range some.All() {
-				visit(t.row(ref))
+				visit(t.Row(ref))
 			}
 		})
 	}

@@ -70,7 +70,7 @@ func (v *View) sortInTurn(refs []uint32) {
 		turns <- struct{}{} // a sort waits for nothing, so its turn ends soon
 		defer func() { <-turns }()
 	}
-	v.catalog.sort(refs)
+	v.catalog.Sort(refs)
 }
 
 // rawSource reads the series of a rawSet.

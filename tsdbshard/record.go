@@ -92,10 +92,13 @@ type storedTimes struct {
 	rows       int
 }
 
+// goldenRatio is the multiplier of Fibonacci hashing.
+const goldenRatio = 0x9e3779b97f4a7c15
+
 // putTimes stores the times of floats, unless they are already stored, and returns
 // their position.
 func (m *memcache) putTimes(c *chunk.Chunk) slab.Pos {
-	hash := (uint64(c.MinTime) + uint64(c.MaxTime)<<20) * hashMultiplier
+	hash := (uint64(c.MinTime) + uint64(c.MaxTime)<<20) * goldenRatio
 	memo := &m.times[hash>>60]
 	if memo.mint == c.MinTime && memo.maxt == c.MaxTime && memo.rows == c.Rows && bytes.Equal(memo.times, c.Times) {
 		return memo.at

@@ -133,7 +133,7 @@ func (f *repeatFinder) check(rows []candidate) (err error) {
 	g, ref := &f.gatherer, rows[0].ref
 	g.mint, g.maxt, f.parts, f.stored = rows[0].time, rows[len(rows)-1].time, f.parts[:0], f.stored[:0]
 	if f.base != nil {
-		if f.parts, err = f.base.appendParts(g, f.parts, f.view.catalog.appendCanonical(nil, ref)); err != nil {
+		if f.parts, err = f.base.appendParts(g, f.parts, f.view.catalog.AppendCanonical(nil, ref)); err != nil {
 			return err
 		}
 	}

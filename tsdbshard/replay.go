@@ -33,7 +33,7 @@ type replayer struct {
 // noteLoss records that definitions may be missing from here on.
 func (r *replayer) noteLoss() {
 	if !r.afterLoss && !r.guessed { // the log so far is applied as in the replica
-		r.refs.end = r.shard.st.table.next
+		r.refs.end = r.shard.st.table.Next()
 	}
 	r.afterLoss = true
 }
@@ -93,7 +93,7 @@ func (r *replayer) translate(b *wire.Batch) bool {
 	if b.Checked {
 		refs.end = math.MaxUint32
 	}
-	tn, series := table.byID[b.Tenant], table.catalog()
+	tn, series := table.FindTenant(b.Tenant), table.Catalog()
 	var check wire.RefCheck
 	var canonical []byte
 	for _, rows := range [...][]wire.RowSeries{b.Series, b.HistogramSeries, b.ExemplarSeries} {
@@ -102,10 +102,10 @@ func (r *replayer) translate(b *wire.Batch) bool {
 				continue
 			}
 			ref, kept := refs.of(uint32(row.Ref()))
-			if !kept || ref >= table.next || tn == nil || table.tenantOf(ref) != tn.index {
+			if !kept || ref >= table.Next() || tn == nil || table.TenantOf(ref) != tn.Index {
 				return false
 			}
-			canonical = series.appendCanonical(canonical[:0], ref)
+			canonical = series.AppendCanonical(canonical[:0], ref)
 			check += wire.RefCheckOf(row.Ref(), wire.ShardHash(b.Tenant, canonical))
 			rows[i] = wire.ByRef(wire.SeriesRef(ref))
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // nobody is the tenant of series whose labels are lost. No real tenant has this ID.
@@ -56,7 +57,7 @@ func (s *Salvage) Load(ctx context.Context, payload []byte, index uint64) (after
 	}
 	st := &state{
 		bounds: m.bounds, seal: m.seal, applied: index, loadedIndex: index, manifestIndex: index,
-		changes: newChanges(m.bounds.Range), refusals: refusals{after: index}, table: newTable(), live: &memcache{}, tombstones: m.tombstones,
+		changes: newChanges(m.bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.tombstones,
 	}
 	s.shard.st, s.shard.broken = st, nil
 	for i := range m.files {
@@ -68,7 +69,7 @@ func (s *Salvage) Load(ctx context.Context, payload []byte, index uint64) (after
 	if err := s.skipTo(m.next); err != nil {
 		s.lost(err)
 	}
-	s.refs.end, s.afterLoss = st.table.next, st.table.byID[nobody] != nil
+	s.refs.end, s.afterLoss = st.table.Next(), st.table.FindTenant(nobody) != nil
 	return index, nil
 }
 
@@ -94,7 +95,7 @@ func (s *Salvage) loadFile(e *fileEntry) {
 		return s.define(ref, id, canonical)
 	}, func(err error) { s.lost(f.read(err)) })
 	err = f.delta.Metadata(func(id quorate.TenantID, m wire.Metadata) error {
-		st.setMetadata(st.table.tenant(id), m)
+		st.setMetadata(st.table.AddTenant(id), m)
 		return nil
 	})
 	if err != nil {
@@ -105,24 +106,24 @@ func (s *Salvage) loadFile(e *fileEntry) {
 // define defines a series, which must get the given ref.
 func (s *Salvage) define(ref uint32, id quorate.TenantID, canonical []byte) error {
 	t := s.shard.st.table
-	if ref != t.next {
+	if ref != t.Next() {
 		return fmt.Errorf("%w: series %d is defined twice", ErrDamaged, ref)
 	}
-	tn := t.tenant(id)
-	got, isNew, err := t.define(tn, canonical)
+	tn := t.AddTenant(id)
+	got, isNew, err := t.Define(tn, canonical)
 	if err != nil {
 		return err
 	}
 	if !isNew {
 		return fmt.Errorf("%w: series %d of tenant %v is defined as %d", ErrDamaged, got, id, ref)
 	}
-	tn.info.series++
+	tn.Info.Series++
 	return nil
 }
 
 // skipTo gives the refs below next, whose labels are lost, to nobody.
 func (s *Salvage) skipTo(next uint32) error {
-	for ref := s.shard.st.table.next; ref < next; ref++ {
+	for ref := s.shard.st.table.Next(); ref < next; ref++ {
 		if err := s.define(ref, nobody, wire.AppendLabel(nil, "ref", strconv.Itoa(int(ref)))); err != nil {
 			return err
 		}

@@ -29,12 +29,12 @@ func (s *Salvage) Finish() (tenants []quorate.TenantID, times TimeSpan, err erro
 	if s.view, err = s.shard.View(); err != nil {
 		return nil, times, err
 	}
-	for _, tn := range s.shard.st.table.tenants {
-		if tn.id != nobody && tn.info.series > 0 {
-			tenants = append(tenants, tn.id)
+	for _, tn := range s.shard.st.table.Tenants() {
+		if tn.ID != nobody && tn.Info.Series > 0 {
+			tenants = append(tenants, tn.ID)
 		}
-		if tn.info.mint <= tn.info.maxt {
-			s.span = s.span.Join(TimeSpan{Min: tn.info.mint, Max: tn.info.maxt})
+		if tn.Info.MinTime <= tn.Info.MaxTime {
+			s.span = s.span.Join(TimeSpan{Min: tn.Info.MinTime, Max: tn.Info.MaxTime})
 		}
 	}
 	slices.Sort(tenants)
@@ -73,7 +73,7 @@ func (s *Salvage) Each(id quorate.TenantID, skip uint32, visit func(*SalvagedSer
 // series reads a series file by file, so that a damaged one hides no other.
 func (s *Salvage) series(g *gatherer, ref uint32) *SalvagedSeries {
 	v := s.view
-	found := &SalvagedSeries{Labels: v.catalog.labelSet(ref)}
+	found := &SalvagedSeries{Labels: v.catalog.LabelSet(ref)}
 	gone := v.tombstones.of(ref)
 	var parts []part
 	var exemplars []exemplarRow

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/internal/idlist"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // selectSealed returns the live series of a sealed tenant that match, by their refs in its index.
@@ -30,13 +31,15 @@ func (r *indexReader) refsOf(ctx context.Context, matchers []*labels.Matcher) ([
 // Info implements selection.Index.
 func (r *indexReader) Info() selection.Info {
 	v := r.tv.view
-	return selection.Info{Series: int(r.tv.info.series), NextSeries: v.catalog.next, NextLabel: v.catalog.nextLabel, Memo: v.memo, Tenant: uint64(r.tv.id)}
+	return selection.Info{Series: int(r.tv.info.Series), NextSeries: v.catalog.Next(), NextLabel: v.catalog.NextLabel(), Memo: v.memo, Tenant: uint64(r.tv.id)}
 }
 
 // Own implements selection.Index.
 func (r *indexReader) Own(series selection.Set) (own selection.Set) {
 	var list idlist.Snapshot
-	r.locked(func(t *table, tn *tenant) { list = tn.series.Snapshot(&t.slab, r.tv.view.catalog.next) })
+	r.locked(func(t *seriestable.Table, tn *seriestable.Tenant) {
+		list = t.SeriesOfTenant(tn, r.tv.view.catalog.Next())
+	})
 	list.EachRunIn(series, func(start, end uint32) bool {
 		own = own.Append(start, end)
 		return true
@@ -48,10 +51,10 @@ func (r *indexReader) Own(series selection.Set) (own selection.Set) {
 func (r *indexReader) Lookup(name string, values []string) (ids []uint32, series int, _ error) {
 	v := r.tv.view
 	for some := range slices.Chunk(values, listsAtOnce) {
-		r.locked(func(t *table, tn *tenant) {
+		r.locked(func(t *seriestable.Table, tn *seriestable.Tenant) {
 			for _, value := range some {
-				if id, ok := t.labels.lookup(t.seed, tn, name, value); ok && id < v.catalog.nextLabel {
-					list := t.labels.Snapshot(&t.labels.row(id).series, v.catalog.next)
+				if id, ok := t.FindLabel(tn, name, value); ok && id < v.catalog.NextLabel() {
+					list := t.SeriesOfLabel(id, v.catalog.Next())
 					ids, series = append(ids, id), series+list.Count()
 				}
 			}
@@ -61,7 +64,7 @@ func (r *indexReader) Lookup(name string, values []string) (ids []uint32, series
 }
 
 // Value implements selection.Index.
-func (r *indexReader) Value(id uint32) (string, error) { return r.tv.view.catalog.value(id), nil }
+func (r *indexReader) Value(id uint32) (string, error) { return r.tv.view.catalog.Value(id), nil }
 
 // SeriesOf implements selection.Index.
 func (r *indexReader) SeriesOf(ctx context.Context, ids []uint32, within selection.Set) (selection.Set, error) {
@@ -82,14 +85,14 @@ func (r *indexReader) SeriesOf(ctx context.Context, ids []uint32, within selecti
 // EachLabel implements selection.Index.
 func (r *indexReader) EachLabel(ctx context.Context, name string, of selection.Set, visit func(ref, id uint32) error) error {
 	v, number, known := r.tv.view, uint32(0), false
-	r.locked(func(_ *table, tn *tenant) { number, known = tn.names[name] })
-	hasName := func(id uint32) bool { return known && v.catalog.label(id).name == number }
+	r.locked(func(_ *seriestable.Table, tn *seriestable.Tenant) { number, known = tn.NameNumber(name) })
+	hasName := func(id uint32) bool { return known && v.catalog.NameNumber(id) == number }
 	at := 0 // the position in the previous series, which is usually right
 	for refs := range of.Batches(checkContextEvery) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		for i, ids := range v.catalog.eachIDs(refs) {
+		for i, ids := range v.catalog.EachIDs(refs) {
 			if uint(at) >= uint(len(ids)) || !hasName(ids[at]) {
 				at = slices.IndexFunc(ids, hasName)
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // SeriesTable returns the shard's series, as the write path reads them.
@@ -18,7 +19,7 @@ func (s *Shard) SeriesTable() wire.SeriesTable { return tableReader{s} }
 type tableReader struct{ shard *Shard }
 
 // locked calls read under the shard's read lock, unless the shard is closed.
-func (r tableReader) locked(read func(t *table)) {
+func (r tableReader) locked(read func(t *seriestable.Table)) {
 	r.shard.mu.RLock()
 	defer r.shard.mu.RUnlock()
 	if st := r.shard.st; st != nil {
@@ -27,14 +28,14 @@ func (r tableReader) locked(read func(t *table)) {
 }
 
 func (r tableReader) IndexKey() (key wire.IndexKey) {
-	r.locked(func(t *table) { key = t.key })
+	r.locked(func(t *seriestable.Table) { key = t.Key() })
 	return key
 }
 
 func (r tableReader) Find(dst []wire.SeriesRef, tenant quorate.TenantID, prints []wire.Fingerprint) []wire.SeriesRef {
 	end := len(dst) + len(prints)
-	r.locked(func(t *table) {
-		tn := t.byID[tenant]
+	r.locked(func(t *seriestable.Table) {
+		tn := t.FindTenant(tenant)
 		if tn == nil {
 			return
 		}
@@ -43,9 +44,9 @@ func (r tableReader) Find(dst []wire.SeriesRef, tenant quorate.TenantID, prints 
 			for i, f := range some {
 				hashes[i] = f.Index
 			}
-			t.index.Prefetch(hashes[:len(some)])
+			t.Prefetch(hashes[:len(some)])
 			for _, f := range some {
-				dst = append(dst, t.findFingerprint(tn, f))
+				dst = append(dst, t.FindFingerprint(tn, f))
 			}
 		}
 	})
@@ -55,25 +56,13 @@ func (r tableReader) Find(dst []wire.SeriesRef, tenant quorate.TenantID, prints 
 	return dst
 }
 
-// findFingerprint compares shard hashes through the rows' check terms. For one ref, different hashes
-// have different terms.
-func (t *table) findFingerprint(tn *tenant, f wire.Fingerprint) wire.SeriesRef {
-	probe := t.index.Probe(f.Index)
-	for ref, ok := probe.Next(); ok; ref, ok = probe.Next() {
-		if t.row(ref).check == wire.RefCheckOf(wire.SeriesRef(ref), f.Shard) && t.tenantOf(ref) == tn.index {
-			return wire.SeriesRef(ref)
-		}
-	}
-	return wire.NoRef
-}
-
 func (r tableReader) Extent() (next wire.SeriesRef, newest int64) {
 	newest = math.MinInt64
-	r.locked(func(t *table) {
-		next = wire.SeriesRef(t.next)
-		for _, tn := range t.tenants {
-			if tn.info.mint <= tn.info.maxt {
-				newest = max(newest, tn.info.maxt)
+	r.locked(func(t *seriestable.Table) {
+		next = wire.SeriesRef(t.Next())
+		for _, tn := range t.Tenants() {
+			if tn.Info.MinTime <= tn.Info.MaxTime {
+				newest = max(newest, tn.Info.MaxTime)
 			}
 		}
 	})
@@ -83,23 +72,23 @@ func (r tableReader) Extent() (next wire.SeriesRef, newest int64) {
 func (r tableReader) EachActive(from, to wire.SeriesRef, since int64, skip func(wire.SeriesRef) bool, visit func(wire.SeriesRef, quorate.TenantID, []byte)) {
 	var (
 		refs    []uint32
-		series  catalog
-		tenants []*tenant
+		series  seriestable.Catalog
+		tenants []*seriestable.Tenant
 	)
-	r.locked(func(t *table) {
-		series, tenants = t.catalog(), t.tenants
-		for ref := uint32(from); ref < min(uint32(to), t.next); ref++ {
+	r.locked(func(t *seriestable.Table) {
+		series, tenants = t.Catalog(), t.Tenants()
+		for ref := uint32(from); ref < min(uint32(to), t.Next()); ref++ {
 			if skip(wire.SeriesRef(ref)) {
 				continue
 			}
-			if s := t.newestOf(ref); s.kind != kindNone && s.time >= since && s.bits != value.StaleNaN {
+			if s := t.NewestOf(ref); s.Kind != seriestable.KindNone && s.Time >= since && s.Bits != value.StaleNaN {
 				refs = append(refs, ref)
 			}
 		}
 	})
 	var canonical []byte
 	for _, ref := range refs {
-		canonical = series.appendCanonical(canonical[:0], ref)
-		visit(wire.SeriesRef(ref), tenants[series.tenantOf(ref)].id, canonical)
+		canonical = series.AppendCanonical(canonical[:0], ref)
+		visit(wire.SeriesRef(ref), tenants[series.TenantOf(ref)].ID, canonical)
 	}
 }

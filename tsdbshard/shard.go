@@ -154,7 +154,7 @@ func (s *Shard) load(ctx context.Context, payload []byte, index uint64, first bo
 	s.mu.Unlock()
 	releaseAll(old)
 	s.log.Debug("shard loaded", "set", s.cfg.Set, "index", index, "files", len(st.files),
-		"series", st.table.next, "bounds", st.bounds.Range, "swept_files", swept)
+		"series", st.table.Next(), "bounds", st.bounds.Range, "swept_files", swept)
 	return nil
 }
 
@@ -194,7 +194,7 @@ func (s *Shard) clean(next *state) (swept []string, err error) {
 // account changes the shared gauges from the current state to the next (nil for none).
 func (s *Shard) account(next *state) {
 	if s.st != nil {
-		s.metrics.series.Sub(float64(s.st.table.next))
+		s.metrics.series.Sub(float64(s.st.table.Next()))
 		s.metrics.fileBytes.Sub(float64(s.st.fileBytes()))
 		s.metrics.files.Sub(float64(len(s.st.files)))
 		if len(s.st.views) > 0 {
@@ -206,7 +206,7 @@ func (s *Shard) account(next *state) {
 	if next != nil {
 		s.metrics.files.Add(float64(len(next.files)))
 		tombstones = next.tombstones
-		s.metrics.series.Add(float64(next.table.next))
+		s.metrics.series.Add(float64(next.table.Next()))
 		s.metrics.fileBytes.Add(float64(next.fileBytes()))
 	}
 	s.measureData(next)
@@ -297,7 +297,7 @@ func (s *Shard) Series() uint64 {
 	if s.st == nil {
 		return 0
 	}
-	return uint64(s.st.table.next)
+	return uint64(s.st.table.Next())
 }
 
 // Close releases the state and waits for a running Persist to stop. Open views continue

@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // Only the samples pages of a delta block say what a series stores. So a large open set is sampled.
@@ -27,7 +28,7 @@ type openSizer struct {
 func (r *indexReader) Sizer(series int) (_ cardinality.Sizer, oneIn uint32, _ error) {
 	s, read := &openSizer{view: r.tv.view, gatherer: gatherAll()}, uint64(0)
 	for _, f := range s.view.files {
-		sizer, err := f.delta.Sizer(s.view.catalog.next)
+		sizer, err := f.delta.Sizer(s.view.catalog.Next())
 		if err != nil {
 			return nil, 0, f.read(err)
 		}
@@ -50,7 +51,7 @@ func (s *openSizer) size(run selection.Run) (size cardinality.Size, err error) {
 		}
 		size.Add(flushed)
 	}
-	for refs := range (selection.Set{run}).Batches(idsAtOnce) {
+	for refs := range (selection.Set{run}).Batches(seriestable.IDsAtOnce) {
 		s.images = s.view.liveImages(s.images[:0], refs)
 		for i, ref := range refs {
 			if s.parts, err = s.view.appendUnflushed(s.gatherer, s.parts[:0], ref, nil, &s.images[i]); err != nil {

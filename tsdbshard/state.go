@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // state is everything that a Restore replaces: the series table and the samples, from
@@ -29,9 +30,12 @@ type state struct {
 	afterFreeze uint64
 	changes     changes
 	refusals    refusals
-	table       *table
+	table       *seriestable.Table
 	lifetimes   lifetimes
 	memo        selection.Memo // of the table; the first view creates it
+	// metadataBytes is the memory of all tenants' metadata. familyNameBytes is the length of the
+	// names of their metric families.
+	metadataBytes, familyNameBytes int64
 
 	live        *memcache
 	liveSamples uint64        // number of samples stored in live
@@ -113,49 +117,49 @@ func (l tombstoneList) needed(files []*blockFile, frozen []frozenCache) tombston
 
 // touchTenant must be called before a tenant's info changes. It saves the info into the
 // views that do not have the current one.
-func (st *state) touchTenant(tn *tenant) {
-	if tn.epoch == st.epoch {
+func (st *state) touchTenant(tn *seriestable.Tenant) {
+	if tn.Epoch == st.epoch {
 		return
 	}
 	for _, v := range st.views {
-		if v.epoch > tn.epoch {
-			v.tenants[tn] = tn.info
+		if v.epoch > tn.Epoch {
+			v.tenants[tn] = tn.Info
 		}
 	}
-	tn.epoch = st.epoch
+	tn.Epoch = st.epoch
 }
 
 // setMetadata stores the metadata of a family if it changes something, and reports
 // whether it did. The caller has called touchTenant.
-func (st *state) setMetadata(tn *tenant, m wire.Metadata) bool {
-	old, known := tn.info.metadata[m.Family]
+func (st *state) setMetadata(tn *seriestable.Tenant, m wire.Metadata) bool {
+	old, known := tn.Info.Metadata[m.Family]
 	if known && old == m {
 		return false
 	}
-	if st.table.slab.Beside += metadataBytes(m); known {
-		st.table.slab.Beside -= metadataBytes(old)
+	if st.metadataBytes += metadataBytes(m); known {
+		st.metadataBytes -= metadataBytes(old)
 	} else {
-		st.table.familyBytes += int64(len(m.Family))
+		st.familyNameBytes += int64(len(m.Family))
 	}
-	shared := slices.ContainsFunc(st.views, func(v *View) bool { return v.epoch > tn.metadataEpoch })
+	shared := slices.ContainsFunc(st.views, func(v *View) bool { return v.epoch > tn.MetadataEpoch })
 	switch {
-	case tn.info.metadata == nil:
-		tn.info.metadata = make(map[string]wire.Metadata)
-		tn.metadataEpoch = st.epoch
+	case tn.Info.Metadata == nil:
+		tn.Info.Metadata = make(map[string]wire.Metadata)
+		tn.MetadataEpoch = st.epoch
 	case shared:
-		tn.info.metadata = maps.Clone(tn.info.metadata)
-		tn.metadataEpoch = st.epoch
+		tn.Info.Metadata = maps.Clone(tn.Info.Metadata)
+		tn.MetadataEpoch = st.epoch
 	}
-	tn.info.metadata[m.Family] = m
+	tn.Info.Metadata[m.Family] = m
 	return true
 }
 
 // noteForgotten must be called when the table may have lost newest samples.
 func (st *state) noteForgotten() {
 	st.forgotten = math.MinInt64
-	for _, tn := range st.table.tenants {
-		if tn.info.mint <= tn.info.maxt {
-			st.forgotten = max(st.forgotten, tn.info.maxt)
+	for _, tn := range st.table.Tenants() {
+		if tn.Info.MinTime <= tn.Info.MaxTime {
+			st.forgotten = max(st.forgotten, tn.Info.MaxTime)
 		}
 	}
 }

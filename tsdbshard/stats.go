@@ -16,21 +16,21 @@ import (
 // range of the samples (0 and 0 if there are none), and four lists with their limit
 // largest entries. The first list is about the values of the given label.
 func (tv *TenantView) Stats(label string, limit int) (*tsdb.Stats, error) {
-	s := &tsdb.Stats{NumSeries: tv.info.series, IndexPostingStats: &index.PostingsStats{}}
-	if tv.info.mint <= tv.info.maxt {
-		s.MinTime, s.MaxTime = tv.info.mint, tv.info.maxt
+	s := &tsdb.Stats{NumSeries: tv.info.Series, IndexPostingStats: &index.PostingsStats{}}
+	if tv.info.MinTime <= tv.info.MaxTime {
+		s.MinTime, s.MaxTime = tv.info.MinTime, tv.info.MaxTime
 	}
 	r := &indexReader{tv: tv}
 	byValue, names, lengths, pairs := cardinality.NewLargest(limit), cardinality.NewLargest(limit), cardinality.NewLargest(limit), cardinality.NewLargest(limit)
 	for _, n := range r.nameNumbers() {
-		name := tv.view.catalog.names[n].text
+		name := tv.view.catalog.NameText(n)
 		values := r.values(name)
 		ids := values.AppendAll(nil)
 		s.IndexPostingStats.NumLabelPairs += len(ids)
 		names.Add(name, "", uint64(len(ids)))
 		size := uint64(0)
 		err := r.lists(ids, func(i int, l *idlist.Snapshot) error {
-			value, series := tv.view.catalog.value(ids[i]), uint64(l.Count())
+			value, series := tv.view.catalog.Value(ids[i]), uint64(l.Count())
 			if name == label {
 				byValue.Add(value, "", series)
 			}
@@ -71,18 +71,18 @@ func (tv *TenantView) CountLabels(ctx context.Context, matchers []*labels.Matche
 	r, v := &indexReader{tv: tv}, tv.view
 	if len(matchers) == 0 {
 		for _, n := range r.nameNumbers() {
-			name := v.catalog.names[n].text
+			name := v.catalog.NameText(n)
 			values := r.values(name)
 			ids := values.AppendAll(nil)
 			err := r.lists(ids, func(i int, l *idlist.Snapshot) error {
-				visit(name, v.catalog.value(ids[i]), uint64(l.Count()))
+				visit(name, v.catalog.Value(ids[i]), uint64(l.Count()))
 				return ctx.Err()
 			})
 			if err != nil {
 				return 0, err
 			}
 		}
-		return tv.info.series, nil
+		return tv.info.Series, nil
 	}
 	refs, err := r.refsOf(ctx, matchers)
 	if err != nil {
@@ -93,13 +93,13 @@ func (tv *TenantView) CountLabels(ctx context.Context, matchers []*labels.Matche
 		if i%checkContextEvery == 0 && ctx.Err() != nil {
 			return 0, ctx.Err()
 		}
-		it, _ := v.catalog.ids(ref)
-		for id, ok := it.next(); ok; id, ok = it.next() {
+		it, _ := v.catalog.IDs(ref)
+		for id, ok := it.Next(); ok; id, ok = it.Next() {
 			found.Add(id)
 		}
 	}
 	err = found.Each(func(id, series uint32) error {
-		visit(v.catalog.name(id), v.catalog.value(id), uint64(series))
+		visit(v.catalog.Name(id), v.catalog.Value(id), uint64(series))
 		return nil
 	})
 	return uint64(len(refs)), err

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 const (
@@ -151,12 +153,12 @@ func (r *tailReader) sample() sample {
 func (t tail) first() int64 { return int64(binary.LittleEndian.Uint64(t.data)) }
 
 // bounds returns the timestamps of the first and the last sample.
-func (t tail) bounds() (mint, maxt int64) { return t.first(), t.last().time }
+func (t tail) bounds() (mint, maxt int64) { return t.first(), t.last().Time }
 
 // last returns the last sample.
-func (t tail) last() newestSample {
+func (t tail) last() seriestable.Newest {
 	r := t.read()
 	for r.next() {
 	}
-	return newestSample{time: r.time, bits: r.bits, start: r.start, kind: kindFloat}
+	return seriestable.Newest{Time: r.time, Bits: r.bits, Start: r.start, Kind: seriestable.KindFloat}
 }

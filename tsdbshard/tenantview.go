@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // TenantReader reads one tenant's series from an open shard or a sealed file. It
@@ -40,8 +41,8 @@ type TenantReader interface {
 type TenantView struct {
 	view   *View
 	id     quorate.TenantID
-	tenant *tenant // nil if the tenant never wrote here
-	info   tenantInfo
+	tenant *seriestable.Tenant // nil if the tenant never wrote here
+	info   seriestable.TenantInfo
 	// mint and maxt are the wanted time range; see View.TenantIn.
 	mint, maxt int64
 }
@@ -64,9 +65,9 @@ func (tv *TenantView) Tombstones() (tombstones.Reader, error) {
 // Meta returns the time range of the tenant's samples, end exclusive as in
 // blocks, and the number of its series. The ULID is zero.
 func (tv *TenantView) Meta() tsdb.BlockMeta {
-	m := tsdb.BlockMeta{Version: 1, Stats: tsdb.BlockStats{NumSeries: tv.info.series}}
-	if tv.info.mint <= tv.info.maxt {
-		m.MinTime, m.MaxTime = tv.info.mint, tv.info.maxt+1
+	m := tsdb.BlockMeta{Version: 1, Stats: tsdb.BlockStats{NumSeries: tv.info.Series}}
+	if tv.info.MinTime <= tv.info.MaxTime {
+		m.MinTime, m.MaxTime = tv.info.MinTime, tv.info.MaxTime+1
 	}
 	return m
 }
@@ -75,13 +76,13 @@ func (tv *TenantView) Meta() tsdb.BlockMeta {
 func (tv *TenantView) Size() int64 { return 0 }
 
 // NumSeries returns the number of the tenant's series, including those without samples.
-func (tv *TenantView) NumSeries() uint64 { return tv.info.series }
+func (tv *TenantView) NumSeries() uint64 { return tv.info.Series }
 
 // Metadata returns the metadata of one metric family of the tenant, or of all if family
 // is empty. The keys are the names under which it is stored.
 func (tv *TenantView) Metadata(family string) (map[string]metadata.Metadata, error) {
 	found := make(map[string]metadata.Metadata)
-	for name, m := range tv.info.metadata {
+	for name, m := range tv.info.Metadata {
 		if family == "" || wire.MayDescribe(name, family) {
 			found[name] = metadataOf(m)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/internal/idlist"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // scansPerSort is how often searches for prefixes scan all values of a name before one sorts them.
@@ -34,7 +35,7 @@ func (r *indexReader) orderFor(of selection.Values) *valueOrder {
 		order = new(valueOrder)
 		r.tv.view.memo.Put(r.orderKey(of.Name), order, 0)
 	}
-	if order.next > r.tv.view.catalog.nextLabel { // this view cannot read all its values
+	if order.next > r.tv.view.catalog.NextLabel() { // this view cannot read all its values
 		return new(valueOrder)
 	}
 	return order
@@ -45,14 +46,14 @@ func (r *indexReader) orderKey(name string) selection.Key {
 }
 
 // withPrefix returns the labels whose values begin with a prefix.
-func (o *valueOrder) withPrefix(c *catalog, prefix string) []uint32 {
-	ids := o.ids[sort.Search(len(o.ids), func(i int) bool { return c.value(o.ids[i]) >= prefix }):]
-	return ids[:sort.Search(len(ids), func(i int) bool { return !strings.HasPrefix(c.value(ids[i]), prefix) })]
+func (o *valueOrder) withPrefix(c *seriestable.Catalog, prefix string) []uint32 {
+	ids := o.ids[sort.Search(len(o.ids), func(i int) bool { return c.Value(o.ids[i]) >= prefix }):]
+	return ids[:sort.Search(len(ids), func(i int) bool { return !strings.HasPrefix(c.Value(ids[i]), prefix) })]
 }
 
 // extend returns the order of all labels of a list.
-func (o *valueOrder) extend(c *catalog, all *idlist.Snapshot) *valueOrder {
-	byValue := func(a, b uint32) int { return strings.Compare(c.value(a), c.value(b)) }
+func (o *valueOrder) extend(c *seriestable.Catalog, all *idlist.Snapshot) *valueOrder {
+	byValue := func(a, b uint32) int { return strings.Compare(c.Value(a), c.Value(b)) }
 	later := all.AppendAll(nil)[len(o.ids):]
 	slices.SortFunc(later, byValue)
 	ids, older := make([]uint32, 0, len(o.ids)+len(later)), o.ids
@@ -60,7 +61,7 @@ func (o *valueOrder) extend(c *catalog, all *idlist.Snapshot) *valueOrder {
 		n, _ := slices.BinarySearchFunc(older, id, byValue)
 		ids, older = append(append(ids, older[:n]...), id), older[n:]
 	}
-	return &valueOrder{ids: append(ids, older...), next: c.nextLabel}
+	return &valueOrder{ids: append(ids, older...), next: c.NextLabel()}
 }
 
 // CountValues implements selection.Index.
@@ -86,7 +87,7 @@ func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit 
 	}
 	visited := 0
 	next := func(id uint32) bool {
-		visit(id, v.catalog.value(id))
+		visit(id, v.catalog.Value(id))
 		visited++
 		return visited%checkContextEvery != 0 || ctx.Err() == nil
 	}
@@ -97,7 +98,7 @@ func (r *indexReader) EachValue(ctx context.Context, of selection.Values, visit 
 			}
 		}
 	}
-	all.EachRunIn(selection.Range(order.next, v.catalog.nextLabel), func(id, end uint32) bool {
+	all.EachRunIn(selection.Range(order.next, v.catalog.NextLabel()), func(id, end uint32) bool {
 		for id < end && next(id) {
 			id++
 		}

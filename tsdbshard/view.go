@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // View is the shard's state at one applied index. Applying later entries does not
@@ -24,7 +25,7 @@ type View struct {
 	applied uint64
 	bounds  quorate.Bounds
 
-	catalog catalog // of the visible series
+	catalog seriestable.Catalog // of the visible series
 	memo    selection.Memo
 
 	files         []*blockFile
@@ -40,7 +41,7 @@ type View struct {
 	// old data is saved here. Guarded by the shard's lock.
 	epoch   uint64
 	saved   savedRows
-	tenants map[*tenant]tenantInfo
+	tenants map[*seriestable.Tenant]seriestable.TenantInfo
 	closed  bool
 }
 
@@ -66,9 +67,9 @@ func (s *Shard) viewLocked() *View {
 	st.live.epoch = st.epoch
 	v := &View{
 		shard: s, st: st, applied: st.applied, bounds: st.bounds, memo: st.memo,
-		catalog: st.table.catalog(), files: st.files, frozen: st.frozen, tombstones: st.tombstones, forgotten: st.forgotten,
+		catalog: st.table.Catalog(), files: st.files, frozen: st.frozen, tombstones: st.tombstones, forgotten: st.forgotten,
 		live: st.live, liveChunks: st.live.room.Blocks, liveExemplars: st.live.exemplarRefs,
-		epoch: st.epoch, tenants: make(map[*tenant]tenantInfo),
+		epoch: st.epoch, tenants: make(map[*seriestable.Tenant]seriestable.TenantInfo),
 	}
 	retainAll(v.files)
 	st.views = append(st.views, v)
@@ -129,13 +130,13 @@ func (v *View) tenantIn(id quorate.TenantID, mint, maxt int64) *TenantView {
 func (v *View) tenant(id quorate.TenantID) *TenantView {
 	v.shard.mu.RLock()
 	defer v.shard.mu.RUnlock()
-	tv := &TenantView{view: v, id: id, tenant: v.st.table.byID[id], info: emptyTenantInfo(), mint: math.MinInt64, maxt: math.MaxInt64}
+	tv := &TenantView{view: v, id: id, tenant: v.st.table.FindTenant(id), info: seriestable.EmptyTenantInfo(), mint: math.MinInt64, maxt: math.MaxInt64}
 	if tv.tenant == nil {
 		return tv
 	}
 	info, changed := v.tenants[tv.tenant]
 	if !changed {
-		info = tv.tenant.info
+		info = tv.tenant.Info
 	}
 	tv.info = info
 	return tv

@@ -55,6 +55,11 @@ func (s *Slab) Alloc(n int) (Pos, []byte) {
 // Full reports whether nothing more should be appended.
 func (s *Slab) Full() bool { return len(s.Blocks) >= FullBlocks }
 
+// SkipBlocks uses up the positions of the first n blocks, without their memory. Tests reach a full slab this way.
+func (s *Slab) SkipBlocks(n int) {
+	s.Blocks = append(s.Blocks, make([][]byte, n-len(s.Blocks))...)
+}
+
 // Add copies b into the slab.
 func (s *Slab) Add(b []byte) (Pos, []byte) {
 	at, kept := s.Alloc(len(b))

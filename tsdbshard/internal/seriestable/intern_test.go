@@ -1,4 +1,4 @@
-package tsdbshard
+package seriestable
 
 import (
 	"math/rand/v2"
@@ -25,12 +25,12 @@ func similarLabels(rng *rand.Rand) (b []byte) {
 }
 
 func TestSimilarSeriesGetTheirOwnLabelsAndLists(t *testing.T) {
-	rng, all, lists := rand.New(rand.NewPCG(1, 2)), newTable(), map[uint32][]uint32{}
+	rng, all, lists := rand.New(rand.NewPCG(1, 2)), New(), map[uint32][]uint32{}
 	for range 3000 {
-		tn, lset := all.tenant(quorate.TenantID(rng.IntN(10)/9)), similarLabels(rng)
+		tn, lset := all.AddTenant(quorate.TenantID(rng.IntN(10)/9)), similarLabels(rng)
 		ref, err := all.add(tn, lset)
 		require.NoError(t, err)
-		require.True(t, all.is(ref, tn.index, lset))
+		require.True(t, all.is(ref, tn.Index, lset))
 		for _, l := range all.labels.last.labels {
 			lists[l.id] = append(lists[l.id], ref)
 		}
@@ -44,15 +44,15 @@ func TestSimilarSeriesGetTheirOwnLabelsAndLists(t *testing.T) {
 func TestATableTakesExactlyTheCanonicalLabels(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 5000 {
-		all, lset := newTable(), similarLabels(rng)
-		_, err := all.add(all.tenant(1), similarLabels(rng))
+		all, lset := New(), similarLabels(rng)
+		_, err := all.add(all.AddTenant(1), similarLabels(rng))
 		require.NoError(t, err)
 		if at := rng.IntN(min(len(lset), 30)); rng.IntN(4) == 0 {
 			lset = lset[:at]
 		} else {
 			lset[at] = "\x00\x01\x81abcde"[rng.IntN(8)]
 		}
-		_, err = all.add(all.tenant(1), lset)
+		_, err = all.add(all.AddTenant(1), lset)
 		require.Equal(t, wire.CheckLabels(lset) == nil, err == nil, "%q", lset)
 	}
 }

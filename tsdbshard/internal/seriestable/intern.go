@@ -1,4 +1,4 @@
-package tsdbshard
+package seriestable
 
 import (
 	"encoding/binary"
@@ -31,7 +31,7 @@ type lastLabel struct {
 	runEnd *uint32
 }
 
-// appendRecord appends what tableRow.labels points to.
+// appendRecord appends what Row.labels points to.
 func (s *lastSeries) appendRecord(dst []byte) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.tenant)), uint64(len(s.labels)))
 	at := len(dst)
@@ -46,9 +46,9 @@ func (s *lastSeries) appendRecord(dst []byte) []byte {
 
 // intern makes the series with the next ref t.last. It numbers new labels, and adds the series to the
 // lists of all. It reports whether the labels are canonical. If they are not, the table is useless.
-func (t *labelTable) intern(seed maphash.Seed, tn *tenant, canonical []byte, ref uint32) bool {
+func (t *labelTable) intern(seed maphash.Seed, tn *Tenant, canonical []byte, ref uint32) bool {
 	labels, old, i := t.last.labels, t.last.canonical, 0
-	if t.last.tenant != tn.index || len(old) == 0 {
+	if t.last.tenant != tn.Index || len(old) == 0 {
 		labels, old = labels[:0], nil
 	}
 	for rest := canonical; ; i++ { // old are the bytes of labels[i:]
@@ -71,8 +71,8 @@ func (t *labelTable) intern(seed maphash.Seed, tn *tenant, canonical []byte, ref
 			}
 			labels = slices.Replace(labels, i, end, lastLabel{})
 		}
-		hash := labelHash(seed, tn.index, rest[:bytes])
-		id, known := t.find(hash, tn.index, name, value)
+		hash := labelHash(seed, tn.Index, rest[:bytes])
+		id, known := t.find(hash, tn.Index, name, value)
 		if !known {
 			id = t.add(hash, tn, name, value)
 		}
@@ -81,7 +81,7 @@ func (t *labelTable) intern(seed maphash.Seed, tn *tenant, canonical []byte, ref
 		l.encoded[7] = byte(binary.PutUvarint(l.encoded[:], uint64(id)))
 		rest = rest[bytes:]
 	}
-	t.last.tenant, t.last.canonical, t.last.labels = tn.index, t.last.canonical[:0], labels[:i]
+	t.last.tenant, t.last.canonical, t.last.labels = tn.Index, t.last.canonical[:0], labels[:i]
 	if len(canonical) <= maxLastBytes {
 		t.last.canonical = append(t.last.canonical, canonical...)
 	}

@@ -1,4 +1,4 @@
-package tsdbshard
+package seriestable
 
 import (
 	"fmt"
@@ -37,14 +37,14 @@ func randomLabels(rng *rand.Rand) []byte {
 // refs, labels, their order and catalogs with a map.
 func TestTheTableIsAMapOfLabels(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 12))
-	table := newTable()
+	table := New()
 	type key struct {
 		tenant quorate.TenantID
 		labels string
 	}
 	refs := map[key]uint32{}
 	var all []key
-	var old catalog
+	var old Catalog
 	for i := range 20_000 {
 		k := key{tenant: quorate.TenantID(1 + rng.IntN(3)), labels: string(randomLabels(rng))}
 		want, known := refs[k]
@@ -52,23 +52,23 @@ func TestTheTableIsAMapOfLabels(t *testing.T) {
 			want = uint32(len(all))
 			refs[k], all = want, append(all, k)
 		}
-		ref, isNew, err := table.define(table.tenant(k.tenant), []byte(k.labels))
+		ref, isNew, err := table.Define(table.AddTenant(k.tenant), []byte(k.labels))
 		require.NoError(t, err)
 		require.Equal(t, want, ref)
 		require.Equal(t, !known, isNew)
 		if i == 5000 {
-			old = table.catalog()
+			old = table.Catalog()
 		}
 	}
-	c := table.catalog()
+	c := table.Catalog()
 	byTenant := map[quorate.TenantID][]uint32{}
 	for ref, k := range all {
-		require.Equal(t, k.labels, string(c.appendCanonical(nil, uint32(ref))))
-		require.Equal(t, labelsOf([]byte(k.labels)), c.labelSet(uint32(ref)))
-		require.Equal(t, k.tenant, table.tenants[c.tenantOf(uint32(ref))].id)
-		require.Equal(t, k.tenant, table.tenants[table.tenantOf(uint32(ref))].id)
+		require.Equal(t, k.labels, string(c.AppendCanonical(nil, uint32(ref))))
+		require.Equal(t, labelsOf([]byte(k.labels)), c.LabelSet(uint32(ref)))
+		require.Equal(t, k.tenant, table.tenants[c.TenantOf(uint32(ref))].ID)
+		require.Equal(t, k.tenant, table.tenants[table.TenantOf(uint32(ref))].ID)
 		if uint32(ref) < old.next {
-			require.Equal(t, k.labels, string(old.appendCanonical(nil, uint32(ref))))
+			require.Equal(t, k.labels, string(old.AppendCanonical(nil, uint32(ref))))
 		}
 		byTenant[k.tenant] = append(byTenant[k.tenant], uint32(ref))
 	}
@@ -76,10 +76,10 @@ func TestTheTableIsAMapOfLabels(t *testing.T) {
 		tn := table.byID[id]
 		require.Equal(t, refs, ptr(tn.series.Snapshot(&table.slab, c.next)).AppendAll(nil))
 		want := slices.Clone(refs)
-		slices.SortFunc(want, func(a, b uint32) int { return labels.Compare(c.labelSet(a), c.labelSet(b)) })
+		slices.SortFunc(want, func(a, b uint32) int { return labels.Compare(c.LabelSet(a), c.LabelSet(b)) })
 		for _, n := range []int{0, 1, 2, 5, len(refs)} {
 			got := slices.Clone(refs[:n])
-			c.sort(got)
+			c.Sort(got)
 			require.Equal(t, slices.DeleteFunc(slices.Clone(want), func(ref uint32) bool { return !slices.Contains(refs[:n], ref) }), got)
 		}
 	}
@@ -90,12 +90,12 @@ func ptr[T any](v T) *T { return &v }
 // TestLabelsHaveTheirSeries compares the list of each label with brute force.
 func TestLabelsHaveTheirSeries(t *testing.T) {
 	rng := rand.New(rand.NewPCG(13, 14))
-	table := newTable()
+	table := New()
 	want := map[string][]uint32{}
 	for table.next < 3000 {
 		id := quorate.TenantID(1 + rng.IntN(2))
 		canonical := randomLabels(rng)
-		ref, isNew, err := table.define(table.tenant(id), canonical)
+		ref, isNew, err := table.Define(table.AddTenant(id), canonical)
 		require.NoError(t, err)
 		if !isNew {
 			continue
@@ -110,11 +110,11 @@ func TestLabelsHaveTheirSeries(t *testing.T) {
 		for name, n := range tn.names {
 			values := table.labels.names[n].values.Snapshot(&table.slab, table.labels.next)
 			for _, id := range values.AppendAll(nil) {
-				c := table.catalog()
-				require.Equal(t, name, c.name(id))
+				c := table.Catalog()
+				require.Equal(t, name, c.Name(id))
 				list := table.labels.Snapshot(&table.labels.row(id).series, table.next)
-				require.Equal(t, want[fmt.Sprintf("%d %s=%s", tn.id, name, c.value(id))], list.AppendAll(nil))
-				again, ok := table.labels.lookup(table.seed, tn, name, c.value(id))
+				require.Equal(t, want[fmt.Sprintf("%d %s=%s", tn.ID, name, c.Value(id))], list.AppendAll(nil))
+				again, ok := table.labels.lookup(table.seed, tn, name, c.Value(id))
 				require.True(t, ok)
 				require.Equal(t, id, again)
 				found++
@@ -128,28 +128,45 @@ func TestLabelsHaveTheirSeries(t *testing.T) {
 
 // TestNewestSamplesKeepTheirStarts: start timestamps are stored separately.
 func TestNewestSamplesKeepTheirStarts(t *testing.T) {
-	table := newTable()
-	tn := table.tenant(4)
-	table.tenant(5)
+	table := New()
+	tn := table.AddTenant(4)
+	table.AddTenant(5)
 	for i := range 3000 {
-		_, _, err := table.define(tn, canonical("i", fmt.Sprint(i)))
+		_, _, err := table.Define(tn, canonical("i", fmt.Sprint(i)))
 		require.NoError(t, err)
 	}
-	for _, s := range []newestSample{
-		{time: 1, bits: 2, kind: kindFloat},
-		{time: 3, bits: 4, start: -5, kind: kindFloat},
-		{time: 6, bits: 7, start: 8, kind: kindHistogram},
-		{time: 9, bits: 1 << 63, kind: kindHistogram},
+	for _, s := range []Newest{
+		{Time: 1, Bits: 2, Kind: KindFloat},
+		{Time: 3, Bits: 4, Start: -5, Kind: KindFloat},
+		{Time: 6, Bits: 7, Start: 8, Kind: KindHistogram},
+		{Time: 9, Bits: 1 << 63, Kind: KindHistogram},
 		{},
 	} {
 		for _, ref := range []uint32{0, 1024, 2999} {
-			table.setNewest(ref, &s)
-			require.Equal(t, s, table.newestOf(ref))
-			require.Equal(t, newestSample{}, table.newestOf(ref^1), "another series")
-			require.Zero(t, table.tenantOf(ref))
+			table.SetNewest(ref, &s)
+			require.Equal(t, s, table.NewestOf(ref))
+			require.Equal(t, Newest{}, table.NewestOf(ref^1), "another series")
+			require.Zero(t, table.TenantOf(ref))
 		}
 		for _, ref := range []uint32{0, 1024, 2999} {
-			table.setNewest(ref, &newestSample{})
+			table.SetNewest(ref, &Newest{})
 		}
 	}
+}
+
+// canonical encodes pairs of names and values.
+func canonical(pairs ...string) (dst []byte) {
+	for i := 0; i < len(pairs); i += 2 {
+		dst = wire.AppendLabel(dst, pairs[i], pairs[i+1])
+	}
+	return dst
+}
+
+// labelsOf decodes canonical labels.
+func labelsOf(canonical []byte) labels.Labels {
+	var b labels.ScratchBuilder
+	for it := wire.IterLabels(canonical); it.Next(); {
+		b.Add(string(it.Name()), string(it.Value()))
+	}
+	return b.Labels()
 }

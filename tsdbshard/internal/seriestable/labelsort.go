@@ -1,4 +1,4 @@
-package tsdbshard
+package seriestable
 
 import (
 	"slices"
@@ -13,7 +13,7 @@ import (
 // once per group and not once per pair of series: sorting 100k series takes a third of
 // the time of slices.SortFunc with catalog.compare.
 type labelSorter struct {
-	*catalog
+	*Catalog
 	// Scratch space.
 	ids    []uint32
 	ranks  []labelRank
@@ -34,16 +34,16 @@ type labelRank struct{ key, rank uint32 }
 // fewRows is the largest number of series that are compared pair by pair.
 const fewRows = 12
 
-// sort sorts refs by their labels.
-func (c *catalog) sort(refs []uint32) {
+// Sort sorts refs by their labels.
+func (c *Catalog) Sort(refs []uint32) {
 	rows := make([]sortRow, len(refs))
 	for i, ref := range refs {
-		at := c.rows[ref>>pageBits][ref&pageMask].labels
+		at := c.rows[ref>>PageBits][ref&pageMask].labels
 		before := len(at.From(c.slab))
-		it, _ := c.ids(ref)
+		it, _ := c.IDs(ref)
 		rows[i] = sortRow{ref: ref, next: at + slab.Pos(before-len(it.rest)), left: it.left}
 	}
-	s := labelSorter{catalog: c}
+	s := labelSorter{Catalog: c}
 	s.sortRows(rows)
 	for i := range rows {
 		refs[i] = rows[i].ref
@@ -55,7 +55,7 @@ func (s *labelSorter) sortRows(rows []sortRow) {
 	for len(rows) > 1 {
 		if len(rows) <= fewRows {
 			slices.SortFunc(rows, func(a, b sortRow) int {
-				return s.compareIDs(labelIDs{rest: a.next.From(s.slab), left: a.left}, labelIDs{rest: b.next.From(s.slab), left: b.left})
+				return s.compareIDs(LabelIDs{rest: a.next.From(s.slab), left: a.left}, LabelIDs{rest: b.next.From(s.slab), left: b.left})
 			})
 			return
 		}
@@ -83,9 +83,9 @@ func (s *labelSorter) advance(rows []sortRow) (same bool) {
 		r := &rows[i]
 		r.key = 0
 		if r.left > 0 {
-			it := labelIDs{rest: r.next.From(s.slab), left: r.left}
+			it := LabelIDs{rest: r.next.From(s.slab), left: r.left}
 			before := len(it.rest)
-			id, _ := it.next()
+			id, _ := it.Next()
 			r.next += slab.Pos(before - len(it.rest))
 			r.left--
 			r.key = id + 1
@@ -148,9 +148,9 @@ func (s *labelSorter) compareKeys(a, b uint32) int {
 }
 
 // compareLabels orders two different labels of one tenant.
-func (c *catalog) compareLabels(i, j uint32) int {
+func (c *Catalog) compareLabels(i, j uint32) int {
 	if n, m := c.label(i).name, c.label(j).name; n != m {
 		return strings.Compare(c.names[n].text, c.names[m].text)
 	}
-	return strings.Compare(c.value(i), c.value(j))
+	return strings.Compare(c.Value(i), c.Value(j))
 }

@@ -1,4 +1,4 @@
-package tsdbshard
+package seriestable
 
 import (
 	"hash/maphash"
@@ -76,12 +76,12 @@ func (t *labelTable) find(hash, tenant uint32, name, value []byte) (uint32, bool
 }
 
 // add adds a new label and returns its number.
-func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
+func (t *labelTable) add(hash uint32, tn *Tenant, name, value []byte) uint32 {
 	n, ok := tn.names[string(name)]
 	if !ok {
 		n = uint32(len(t.names))
 		_, text := t.Slab.Add(name)
-		t.names = append(t.names, &labelName{tenant: tn.index, text: slab.Text(text)})
+		t.names = append(t.names, &labelName{tenant: tn.Index, text: slab.Text(text)})
 		tn.names[slab.Text(text)] = n
 		t.nameBytes += int64(len(name))
 	}
@@ -98,10 +98,30 @@ func (t *labelTable) add(hash uint32, tn *tenant, name, value []byte) uint32 {
 
 // lookup returns the number of a label for a reader. The caller holds the shard's lock
 // or read lock.
-func (t *labelTable) lookup(seed maphash.Seed, tn *tenant, name, value string) (uint32, bool) {
+func (t *labelTable) lookup(seed maphash.Seed, tn *Tenant, name, value string) (uint32, bool) {
 	var room [128]byte
 	encoded := wire.AppendLabel(room[:0], name, value)
 	n, rest := wire.CutBytes(encoded)
 	v, _ := wire.CutBytes(rest)
-	return t.find(labelHash(seed, tn.index, encoded), tn.index, n, v)
+	return t.find(labelHash(seed, tn.Index, encoded), tn.Index, n, v)
+}
+
+// FindLabel returns the number of a tenant's label.
+func (t *Table) FindLabel(tn *Tenant, name, value string) (uint32, bool) {
+	return t.labels.lookup(t.seed, tn, name, value)
+}
+
+// SeriesOfLabel returns the refs below cut of the series that have a label.
+func (t *Table) SeriesOfLabel(id, cut uint32) idlist.Snapshot {
+	return t.labels.Snapshot(&t.labels.row(id).series, cut)
+}
+
+// SeriesOfTenant returns the refs below cut of a tenant's series.
+func (t *Table) SeriesOfTenant(tn *Tenant, cut uint32) idlist.Snapshot {
+	return tn.series.Snapshot(&t.slab, cut)
+}
+
+// LabelsOfName returns the numbers below cut of the labels that have the name with a number.
+func (t *Table) LabelsOfName(name, cut uint32) idlist.Snapshot {
+	return t.labels.names[name].values.Snapshot(&t.slab, cut)
 }

@@ -1,0 +1,73 @@
+package seriestable
+
+import (
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/idlist"
+)
+
+// Tenant is the shard's data about one tenant.
+type Tenant struct {
+	ID     quorate.TenantID
+	Index  uint32
+	names  map[string]uint32 // label names to their numbers in table.labels
+	series idlist.Long
+	// Epoch is the state's epoch at the last change of info; see state.touchTenant.
+	Epoch uint64
+	Info  TenantInfo
+	// MetadataEpoch is the state's epoch when info.metadata was last copied. Only views
+	// taken later can refer to the current map.
+	MetadataEpoch uint64
+}
+
+// TenantInfo is the part of a tenant that views pin by value.
+type TenantInfo struct {
+	Series           uint64
+	MinTime, MaxTime int64                    // of its samples; mint > maxt when there are none
+	Metadata         map[string]wire.Metadata // by family; see state.setMetadata
+}
+
+// Tenants returns all tenants by their indexes. The list is append-only, so a reader may keep it.
+func (t *Table) Tenants() []*Tenant { return t.tenants }
+
+// FindTenant returns a tenant, or nil if the table does not have it.
+func (t *Table) FindTenant(id quorate.TenantID) *Tenant { return t.byID[id] }
+
+// AddTenant returns a tenant, and adds it first if it is new.
+func (t *Table) AddTenant(id quorate.TenantID) *Tenant {
+	tn := t.byID[id]
+	if tn == nil {
+		tn = &Tenant{ID: id, Index: uint32(len(t.tenants)), names: make(map[string]uint32), Info: EmptyTenantInfo()}
+		t.tenants = append(t.tenants, tn)
+		t.byID[id] = tn
+	}
+	return tn
+}
+
+// NameNumber returns the number of one of the tenant's label names.
+func (tn *Tenant) NameNumber(name string) (n uint32, ok bool) {
+	n, ok = tn.names[name]
+	return n, ok
+}
+
+// NameNumbers returns the numbers of the tenant's label names that are below cut, in any order.
+func (tn *Tenant) NameNumbers(cut uint32) (numbers []uint32) {
+	for _, n := range tn.names {
+		if n < cut {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
+}
+
+// EmptyTenantInfo returns the info of a tenant without series.
+func EmptyTenantInfo() TenantInfo { return TenantInfo{MinTime: 1, MaxTime: 0} }
+
+// Add extends the time range of the tenant's samples by [mint, maxt].
+func (i *TenantInfo) Add(mint, maxt int64) {
+	if i.MinTime > i.MaxTime {
+		i.MinTime, i.MaxTime = mint, maxt
+		return
+	}
+	i.MinTime, i.MaxTime = min(i.MinTime, mint), max(i.MaxTime, maxt)
+}
