@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/checksum"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
@@ -42,30 +43,26 @@ type Sources struct {
 
 // logicalSeries is one series of a sealed set.
 type logicalSeries struct {
-	tenant quorate.TenantID
-	labels []byte // canonical
+	checksum.Series
+
 	// values are those of labels, in the memory of the view. They are empty for a series of the base.
 	values []string
-	// The series is in columns if these can hold it, and in samples otherwise.
-	columns *chunk.Columns
-	samples []sample
 	// parts are what was decoded, in log order.
-	parts     []part
-	exemplars []block.Exemplar
+	parts []part
 }
 
 // decode sets the samples from parts, which are in log order.
 func (s *logicalSeries) decode(g *gatherer, parts []part) (err error) {
-	s.columns.Reset()
-	s.samples, s.parts = s.samples[:0], parts
+	s.Columns.Reset()
+	s.Samples, s.parts = s.Samples[:0], parts
 	if !hasHistograms(parts) {
-		return g.order.addFloats(s.columns, parts)
+		return g.order.addFloats(s.Columns, parts)
 	}
 	held := !overlapping(parts)
 	for i := 0; i < len(parts) && held; i++ {
 		if p := &parts[i]; p.tail.rows > 0 {
-			p.tail.addTo(s.columns)
-		} else if held, err = s.columns.DecodeAny(&p.Chunk); err != nil {
+			p.tail.addTo(s.Columns)
+		} else if held, err = s.Columns.DecodeAny(&p.Chunk); err != nil {
 			return err
 		}
 	}
@@ -77,8 +74,8 @@ func (s *logicalSeries) decode(g *gatherer, parts []part) (err error) {
 
 // decodeSamples moves the series from columns to samples.
 func (s *logicalSeries) decodeSamples(g *gatherer) (err error) {
-	s.columns.Reset()
-	s.samples, err = g.merge(s.samples, s.parts)
+	s.Columns.Reset()
+	s.Samples, err = g.merge(s.Samples, s.parts)
 	return err
 }
 
@@ -101,7 +98,7 @@ func (src *Sources) walk(ctx context.Context, job *workers.Job, sink logicalSink
 // walkAsItIs is walk for a view of a set that may still be open.
 func (src *Sources) walkAsItIs(ctx context.Context, job *workers.Job, sink logicalSink) error {
 	m := &logicalMerger{yield: func() error { return job.Yield(ctx) }, src: src, sink: sink, g: gatherAll(), purger: purger{purge: src.Seal.Purge}}
-	m.g.brief, m.out.columns = true, new(chunk.Columns)
+	m.g.brief, m.out.Columns = true, new(chunk.Columns)
 	if src.Base != nil {
 		base, err := src.Base.hold()
 		if err != nil {
@@ -258,21 +255,21 @@ func (m *logicalMerger) baseSeries() error {
 }
 
 func (m *logicalMerger) begin(tenant quorate.TenantID, labels []byte) {
-	m.out.tenant, m.out.labels = tenant, append(m.out.labels[:0], labels...)
+	m.out.Tenant, m.out.Labels = tenant, append(m.out.Labels[:0], labels...)
 	m.out.values, m.parts, m.rows = m.out.values[:0], m.parts[:0], m.rows[:0]
 }
 
 // addBase adds the base's samples of the current series, without deleted and expired ones. They
 // come first of all sources, so that they win (PROTOCOL 15).
 func (m *logicalMerger) addBase() error {
-	kept, err := m.purger.keeps(m.out.tenant, m.out.labels)
+	kept, err := m.purger.keeps(m.out.Tenant, m.out.Labels)
 	if err != nil {
 		return err
 	}
 	if !kept {
 		return m.base.advance()
 	}
-	gone := deletedFrom(m.src.Seal.Deletions, m.out.tenant, m.out.labels)
+	gone := deletedFrom(m.src.Seal.Deletions, m.out.Tenant, m.out.Labels)
 	for _, c := range m.base.Chunks() {
 		m.parts = append(m.parts, part{Chunk: c})
 	}
@@ -311,7 +308,7 @@ func (m *logicalMerger) finish() error {
 	if err := m.yield(); err != nil {
 		return err
 	}
-	oldest := m.oldest(m.out.tenant)
+	oldest := m.oldest(m.out.Tenant)
 	var err error
 	if oldest > math.MinInt64 {
 		before := tombstones.Intervals{{Mint: math.MinInt64, Maxt: oldest - 1}}
@@ -322,13 +319,13 @@ func (m *logicalMerger) finish() error {
 	if err := m.out.decode(m.g, m.parts); err != nil {
 		return err
 	}
-	m.out.exemplars = m.out.exemplars[:0]
+	m.out.Exemplars = m.out.Exemplars[:0]
 	for _, e := range mergeExemplars(m.rows) {
 		if e.t >= oldest {
-			m.out.exemplars = append(m.out.exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
+			m.out.Exemplars = append(m.out.Exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
 		}
 	}
-	if len(m.parts) == 0 && len(m.out.exemplars) == 0 {
+	if len(m.parts) == 0 && len(m.out.Exemplars) == 0 {
 		return nil
 	}
 	return m.sink.series(&m.out)
@@ -380,7 +377,7 @@ func (m *logicalMerger) metadata(tenants []quorate.TenantID) error {
 // canonicalSink writes a canonical block and hashes the content it writes.
 type canonicalSink struct {
 	w      *block.CanonicalWriter
-	hash   *logicalStream
+	hash   *checksum.Stream
 	g      *gatherer
 	plain  chunk.Encoder // for all formats, unlike that of g
 	deltas bool          // from block.DeltasFormat on
@@ -389,16 +386,16 @@ type canonicalSink struct {
 }
 
 func (c *canonicalSink) series(s *logicalSeries) (err error) {
-	if err := c.hash.series(s); err != nil {
+	if err := c.hash.AddSeries(&s.Series); err != nil {
 		return err
 	}
 	if c.chunks, err = c.encode(c.chunks[:0], s); err == nil && c.deltas {
 		err = c.packer.ShortenStarts(c.chunks)
 	}
 	if err != nil {
-		return fmt.Errorf("series %v: %w", labelsOf(s.labels), err)
+		return fmt.Errorf("series %v: %w", labelsOf(s.Labels), err)
 	}
-	return c.w.DecodedSeries(s.tenant, s.labels, s.values, c.chunks, s.columns, s.exemplars)
+	return c.w.DecodedSeries(s.Tenant, s.Labels, s.values, c.chunks, s.Columns, s.Exemplars)
 }
 
 // encode appends the chunks of a series.
@@ -406,9 +403,9 @@ func (c *canonicalSink) encode(dst []chunk.Chunk, s *logicalSeries) ([]chunk.Chu
 	if c.deltas && areDeltaHistograms(s.parts) {
 		return joinDeltaHistograms(dst, s.parts)
 	}
-	if len(s.columns.Histograms.Rows) > 0 {
+	if len(s.Columns.Histograms.Rows) > 0 {
 		if c.packer != nil {
-			if packed, ok := c.packer.AppendRising(dst, s.columns); ok {
+			if packed, ok := c.packer.AppendRising(dst, s.Columns); ok {
 				return packed, nil
 			}
 		}
@@ -417,23 +414,23 @@ func (c *canonicalSink) encode(dst []chunk.Chunk, s *logicalSeries) ([]chunk.Chu
 		}
 	}
 	switch {
-	case len(s.samples) == 0:
+	case len(s.Samples) == 0:
 		final := finalChunks(s.parts)
 		for i := range final {
 			if !c.deltas && s.parts[i].NeedsDeltasFormat() { // the base has a newer format
-				return s.columns.Encode(dst, i*chunk.MaxFloatRows), nil
+				return s.Columns.Encode(dst, i*chunk.MaxFloatRows), nil
 			}
 			dst = append(dst, s.parts[i].Chunk)
 		}
-		return s.columns.Encode(dst, final*chunk.MaxFloatRows), nil
+		return s.Columns.Encode(dst, final*chunk.MaxFloatRows), nil
 	case c.packer != nil && hasHistograms(s.parts):
-		return c.packer.AppendSeries(dst, s.samples)
+		return c.packer.AppendSeries(dst, s.Samples)
 	}
-	return c.plain.AppendChunks(dst, s.samples)
+	return c.plain.AppendChunks(dst, s.Samples)
 }
 
 func (c *canonicalSink) metadata(tenant quorate.TenantID, m wire.Metadata) error {
-	if err := c.hash.metadata(tenant, m); err != nil {
+	if err := c.hash.AddMetadata(tenant, m); err != nil {
 		return err
 	}
 	return c.w.Metadata(tenant, m)
@@ -462,7 +459,7 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 	header := block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: src.View.Bounds().Range}
 	path := filepath.Join(cfg.Dir, unsealedFileName)
 	sha, quick := sha256.New(), xxhash.New()
-	sink := &canonicalSink{hash: newLogicalStream(io.MultiWriter(sha, quick)), g: gatherAll()}
+	sink := &canonicalSink{hash: checksum.NewStream(io.MultiWriter(sha, quick)), g: gatherAll()}
 	var summary block.Summary
 	err = cfg.Disk.Write(path, func(w io.Writer) error {
 		buffered := bufio.NewWriterSize(w, writeBufferBytes)
@@ -482,7 +479,7 @@ func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint
 	if err != nil {
 		return file, sum, err
 	}
-	sink.hash.end()
+	sink.hash.End()
 	file, sum = sealedFileOf(summary), [sha256.Size]byte(sha.Sum(nil))
 	if err := readBack(ctx, cfg, path, header, &file, quick.Sum64()); err != nil {
 		return file, sum, errors.Join(err, cfg.Disk.Remove(path))
@@ -526,16 +523,16 @@ func decodeCanonical(ctx context.Context, cfg Config, path string, header block.
 		return wire.SealedFile{}, err
 	}
 	job := cfg.Workers.Job()
-	h, yield := newLogicalStream(content), func() error { return job.Yield(ctx) }
+	h, yield := checksum.NewStream(content), func() error { return job.Yield(ctx) }
 	summary, err := block.VerifyDecoded(f, info.Size(), yield, func(s *block.SeriesCursor, columns *chunk.Columns, samples []sample) error {
-		return h.series(&logicalSeries{tenant: s.Tenant(), labels: s.Labels(), columns: columns, samples: samples, exemplars: s.Exemplars()})
+		return h.AddSeries(&checksum.Series{Tenant: s.Tenant(), Labels: s.Labels(), Columns: columns, Samples: samples, Exemplars: s.Exemplars()})
 	})
 	if err == nil {
-		err = c.MetadataAll(h.metadata)
+		err = c.MetadataAll(h.AddMetadata)
 	}
 	if err != nil {
 		return wire.SealedFile{}, blockError(err)
 	}
-	h.end()
+	h.End()
 	return sealedFileOf(summary), nil
 }

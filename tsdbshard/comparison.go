@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/checksum"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
@@ -117,16 +118,16 @@ type Digest struct {
 // Digest reads a slice of the view from blocks and memory.
 // docs/format/checksum.md specifies what it hashes.
 func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
-	d := digester{view: v, hash: newLogicalHash(), g: gatherAll()}
-	d.g.brief, d.out.columns = true, new(chunk.Columns)
+	d := digester{view: v, hash: checksum.NewHash(), g: gatherAll()}
+	d.g.brief, d.out.Columns = true, new(chunk.Columns)
 	job := v.shard.cfg.Workers.Job()
 	v.shard.mu.RLock()
 	d.tenants = v.st.table.Tenants() // append-only
 	v.shard.mu.RUnlock()
 
-	d.hash.buf = binary.AppendUvarint(d.hash.buf, v.applied)
-	d.hash.buf = binary.AppendUvarint(d.hash.buf, uint64(v.catalog.Next()))
-	d.hash.buf = AppendBoundsCommand(d.hash.buf, v.bounds)
+	head := binary.AppendUvarint(make([]byte, 0, 5*binary.MaxVarintLen64), v.applied)
+	head = binary.AppendUvarint(head, uint64(v.catalog.Next()))
+	d.hash.AddHead(AppendBoundsCommand(head, v.bounds))
 	refs := v.refsOf(slice)
 	d.flushed = v.flushedRows(refs, d.g, func() error { return job.Yield(ctx) })
 	for run := range slices.Chunk(refs, sliceRun) {
@@ -137,7 +138,7 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 			return Digest{}, fmt.Errorf("digest %v of set %v: %w", slice, v.shard.cfg.Set, err)
 		}
 	}
-	series := d.hash.records
+	series, samples := d.hash.Counts()
 	for _, id := range v.tenantIDs() {
 		if uint64(id)%uint64(slice.Of) != uint64(slice.Number) {
 			continue
@@ -146,7 +147,7 @@ func (v *View) Digest(ctx context.Context, slice wire.Slice) (Digest, error) {
 			return Digest{}, err
 		}
 	}
-	return Digest{Sum: d.hash.sum(), Series: series, Samples: d.hash.samples}, nil
+	return Digest{Sum: d.hash.Sum(), Series: series, Samples: samples}, nil
 }
 
 // refsOf returns the series of a slice, in ascending order.
@@ -163,7 +164,7 @@ func (v *View) refsOf(slice wire.Slice) (refs []uint32) {
 type digester struct {
 	view    *View
 	tenants []*seriestable.Tenant
-	hash    *logicalHash
+	hash    *checksum.Hash
 	g       *gatherer
 	flushed *flushedRows
 	// Scratch space.
@@ -186,7 +187,7 @@ func (d *digester) run(refs []uint32) error {
 
 func (d *digester) series(ref uint32, live *image) (err error) {
 	v, out := d.view, &d.out
-	out.tenant, out.labels = d.tenants[v.catalog.TenantOf(ref)].ID, v.catalog.AppendCanonical(out.labels[:0], ref)
+	out.Tenant, out.Labels = d.tenants[v.catalog.TenantOf(ref)].ID, v.catalog.AppendCanonical(out.Labels[:0], ref)
 	gone := v.tombstones.of(ref)
 	if d.parts, d.exemplars, err = d.flushed.appendNext(d.parts[:0], d.exemplars[:0], gone); err != nil {
 		return err
@@ -198,18 +199,18 @@ func (d *digester) series(ref uint32, live *image) (err error) {
 		return err
 	}
 	d.exemplars = v.appendUnflushedExemplars(d.exemplars, ref, gone, live)
-	out.exemplars = out.exemplars[:0]
+	out.Exemplars = out.Exemplars[:0]
 	for _, e := range mergeExemplars(d.exemplars) {
-		out.exemplars = append(out.exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
+		out.Exemplars = append(out.Exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
 	}
-	defer d.hash.flush() // a series without samples does not
-	return d.hash.series(out)
+	defer d.hash.Flush() // a series without samples does not
+	return d.hash.AddSeries(&out.Series)
 }
 
 func (d *digester) metadata(id quorate.TenantID) error {
 	all := d.view.tenant(id).info.Metadata
 	for _, family := range slices.Sorted(maps.Keys(all)) {
-		if err := d.hash.metadata(id, all[family]); err != nil {
+		if err := d.hash.AddMetadata(id, all[family]); err != nil {
 			return err
 		}
 	}

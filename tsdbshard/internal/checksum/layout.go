@@ -1,4 +1,4 @@
-package tsdbshard
+package checksum
 
 import (
 	"encoding/binary"

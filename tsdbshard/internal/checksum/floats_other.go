@@ -1,5 +1,5 @@
 //go:build !amd64
 
-package tsdbshard
+package checksum
 
 func vectorLogicalFloats([]byte, []int64, []float64) int { return 0 }
