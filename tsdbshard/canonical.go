@@ -56,7 +56,7 @@ func (s *logicalSeries) decode(g *gatherer, parts []part) (err error) {
 	s.Columns.Reset()
 	s.Samples, s.parts = s.Samples[:0], parts
 	if !hasHistograms(parts) {
-		return g.order.addFloats(s.Columns, parts)
+		return addFloatsInOrder(s.Columns, parts, &g.order)
 	}
 	held := !overlapping(parts)
 	for i := 0; i < len(parts) && held; i++ {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
+	"github.com/quorate/quorate/tsdbshard/internal/timeorder"
 )
 
 // columnReader reads the samples of series as columns, one series after the other. The
@@ -272,17 +273,17 @@ func (r *columnReader) merge(parts []part) (*kernel.Columns, error) {
 	if c == nil {
 		return nil, nil
 	}
-	r.order.set(c.Times)
-	sorted.Times, sorted.Run, sorted.Unmarked = r.order.sorted, c.Run, c.Unmarked
-	sorted.Values = appendRanges(sorted.Values[:0], c.Values, r.order.ranges)
+	r.order.Set(c.Times)
+	sorted.Times, sorted.Run, sorted.Unmarked = r.order.Sorted, c.Run, c.Unmarked
+	sorted.Values = timeorder.AppendRanges(sorted.Values[:0], c.Values, r.order.Ranges)
 	if len(c.Starts) <= 1 { // all samples have the same
 		sorted.Starts = append(sorted.Starts[:0], c.Starts...)
 		return sorted, nil
 	}
 	sorted.Starts = sorted.Starts[:0]
 	row := 0
-	for _, rows := range r.order.ranges {
-		for i := rows.from; i < rows.to; i++ {
+	for _, rows := range r.order.Ranges {
+		for i := rows.From; i < rows.To; i++ {
 			sorted.Starts.Set(row, c.Starts.At(i))
 			row++
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/timeorder"
 )
 
 // gatherer collects the parts of one series after the other. It keeps scratch space for
@@ -27,7 +28,7 @@ type gatherer struct {
 	samples []sample
 	chunks  []chunk.Chunk
 	times   []int64
-	order   timeOrder
+	order   timeorder.Order
 }
 
 // gatherAll returns a gatherer without a limit in time.
@@ -79,9 +80,9 @@ func (g *gatherer) merge(dst []sample, parts []part) ([]sample, error) {
 	for i := range dst {
 		g.times = append(g.times, dst[i].T)
 	}
-	g.order.set(g.times)
+	g.order.Set(g.times)
 	g.samples = append(g.samples[:0], dst...)
-	return appendRanges(dst[:0], g.samples, g.order.ranges), nil
+	return timeorder.AppendRanges(dst[:0], g.samples, g.order.Ranges), nil
 }
 
 // mask removes the deleted samples from parts[from:]. It encodes the rest of an

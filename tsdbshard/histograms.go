@@ -100,10 +100,10 @@ func (r *columnReader) mergeCounter(group []part) (*histograms.Table, error) {
 			return nil, nil
 		}
 	}
-	r.order.set(unsorted.Times)
+	r.order.Set(unsorted.Times)
 	sorted.Reset()
-	for _, rows := range r.order.ranges {
-		sorted.AppendRows(unsorted, rows.from, rows.to)
+	for _, rows := range r.order.Ranges {
+		sorted.AppendRows(unsorted, rows.From, rows.To)
 	}
 	for i := range sorted.Rows {
 		if !isPlainCounter(sorted, i) {

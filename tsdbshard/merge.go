@@ -308,7 +308,7 @@ func (m *deltaMerger) encodeFloats(begins bool) error {
 			return err
 		}
 	}
-	if err := m.g.order.addFloats(&m.floats, m.parts[ordered:]); err != nil {
+	if err := addFloatsInOrder(&m.floats, m.parts[ordered:], &m.g.order); err != nil {
 		return err
 	}
 	m.chunks = m.floats.Encode(m.chunks, 0)

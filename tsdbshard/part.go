@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/timeorder"
 )
 
 // part is a run of one series' samples in ascending order of time. It is an encoded
@@ -54,6 +55,19 @@ func (t tail) addTo(floats *chunk.Columns) {
 	for r := t.read(); r.next(); {
 		floats.Add(r.time, r.start, math.Float64frombits(r.bits))
 	}
+}
+
+// addFloatsInOrder adds the floats of parts, which are in log order, to columns, and sorts these.
+func addFloatsInOrder(to *chunk.Columns, parts []part, order *timeorder.Order) error {
+	for i := range parts {
+		if err := parts[i].addTo(to); err != nil {
+			return err
+		}
+	}
+	if overlapping(parts) {
+		order.SortFloats(to)
+	}
+	return nil
 }
 
 // finalChunks returns how many of a series' first parts, which are floats in log order, are chunks of

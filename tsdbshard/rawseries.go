@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/timeorder"
 )
 
 // rawSeries is the current series of a scan.
@@ -14,7 +15,7 @@ type rawSeries struct {
 	mint, maxt int64  // of the scan
 	parts      []part // in log order
 	floats     bool   // no part has histograms
-	order      timeOrder
+	order      timeorder.Order
 }
 
 var _ rawscan.Series = (*rawSeries)(nil)
@@ -45,7 +46,7 @@ func (s *rawSeries) FloatRange() (mint, maxt int64, ok bool) {
 // DecodeFloats implements rawscan.Series.
 func (s *rawSeries) DecodeFloats(to *chunk.Columns, added func() error) error {
 	add := func(group []part) error {
-		if err := s.order.addFloats(to, group); err != nil {
+		if err := addFloatsInOrder(to, group, &s.order); err != nil {
 			return err
 		}
 		return added()

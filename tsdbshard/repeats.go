@@ -186,8 +186,8 @@ func (f *repeatFinder) mayRepeat(rows []candidate) (bool, error) {
 			g.times = append(g.times, times[k])
 		}
 	}
-	g.order.set(g.times)
-	return len(g.order.sorted) < len(g.times), nil
+	g.order.Set(g.times)
+	return len(g.order.Sorted) < len(g.times), nil
 }
 
 // compare compares candidates with the stored samples. They are the last of the stored

@@ -22,25 +22,6 @@ import (
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
-func TestTheOrderOfTimesKeepsTheFirstOfEach(t *testing.T) {
-	var o timeOrder
-	anyTime := rapid.OneOf(rapid.Int64Range(-20, 20), rapid.SampledFrom([]int64{math.MinInt64, math.MaxInt64}))
-	rapid.Check(t, func(t *rapid.T) {
-		times := rapid.SliceOfN(anyTime, 1, 100).Draw(t, "times")
-		var rows, want []int
-		for i := range times {
-			rows = append(rows, i)
-		}
-		sorted := slices.Compact(slices.Sorted(slices.Values(times)))
-		for _, at := range sorted {
-			want = append(want, slices.Index(times, at))
-		}
-		o.set(times)
-		require.Equal(t, sorted, o.sorted)
-		require.Equal(t, want, appendRanges(nil, rows, o.ranges))
-	})
-}
-
 // scanFloats returns the samples that a raw scan gives as columns.
 func scanFloats(t *rapid.T, v *View, mint, maxt int64) (all []sample) {
 	set := v.Scan(t.Context(), 1, mint, maxt, true, []*labels.Matcher{matchAll()})
