@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // blockFile is an open delta block with a reference count. The state, views, and a
@@ -150,7 +151,7 @@ func (b *blockFile) release() {
 
 // appendParts appends the file's samples of a series, without those that the tombstones
 // delete. All tombstones are of that series.
-func (b *blockFile) appendParts(g *gatherer, dst []part, ref uint32, gone tombstoneList) ([]part, error) {
+func (b *blockFile) appendParts(g *gatherer, dst []part, ref uint32, gone tombstone.List) ([]part, error) {
 	chunks := b.delta.AppendChunks
 	if g.brief {
 		chunks = b.delta.AppendShared
@@ -163,16 +164,16 @@ func (b *blockFile) appendParts(g *gatherer, dst []part, ref uint32, gone tombst
 }
 
 // appendUndeleted is appendParts for chunks that are read.
-func (b *blockFile) appendUndeleted(g *gatherer, dst []part, chunks []chunk.Chunk, gone tombstoneList) ([]part, error) {
+func (b *blockFile) appendUndeleted(g *gatherer, dst []part, chunks []chunk.Chunk, gone tombstone.List) ([]part, error) {
 	from := len(dst)
 	if dst = appendAsParts(dst, chunks); len(gone) == 0 {
 		return dst, nil
 	}
-	return g.mask(dst, from, gone.after(b.entry.hi).intervals())
+	return g.mask(dst, from, gone.After(b.entry.hi).Intervals())
 }
 
 // appendExemplars appends the file's exemplars of a series in the same way.
-func (b *blockFile) appendExemplars(dst []exemplarRow, ref uint32, gone tombstoneList) ([]exemplarRow, error) {
+func (b *blockFile) appendExemplars(dst []exemplarRow, ref uint32, gone tombstone.List) ([]exemplarRow, error) {
 	list, err := b.delta.AppendExemplars(nil, ref)
 	if err != nil {
 		return nil, b.read(err)
@@ -181,7 +182,7 @@ func (b *blockFile) appendExemplars(dst []exemplarRow, ref uint32, gone tombston
 	for _, e := range list {
 		dst = append(dst, exemplarRow{t: e.T, bits: e.Bits, labels: e.Labels})
 	}
-	return append(dst[:from], gone.after(b.entry.hi).keepExemplars(dst[from:])...), nil
+	return append(dst[:from], undeletedExemplars(dst[from:], gone.After(b.entry.hi))...), nil
 }
 
 func retainAll(files []*blockFile) {

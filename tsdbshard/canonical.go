@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/internal/checksum"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 var (
@@ -234,7 +235,7 @@ func (m *logicalMerger) series(id quorate.TenantID, ref uint32, ids []uint32, li
 			return err
 		}
 	}
-	gone := v.tombstones.of(ref)
+	gone := v.tombstones.Of(ref)
 	if m.parts, m.rows, err = m.flushed.appendNext(m.parts, m.rows, gone); err != nil {
 		return err
 	}
@@ -276,16 +277,16 @@ func (m *logicalMerger) addBase() error {
 	for _, e := range m.base.Exemplars() {
 		m.rows = append(m.rows, exemplarRow{t: e.T, bits: e.Bits, labels: e.Labels})
 	}
-	m.rows = gone.keepExemplars(m.rows)
-	if m.parts, err = m.g.mask(m.parts, 0, gone.intervals()); err != nil {
+	m.rows = undeletedExemplars(m.rows, gone)
+	if m.parts, err = m.g.mask(m.parts, 0, gone.Intervals()); err != nil {
 		return err
 	}
 	return m.base.advance()
 }
 
 // deletedFrom returns the tombstones of numbered deletions for one series.
-func deletedFrom(deletions []wire.NumberedDeletion, tenant quorate.TenantID, canonical []byte) tombstoneList {
-	var gone tombstoneList
+func deletedFrom(deletions []wire.NumberedDeletion, tenant quorate.TenantID, canonical []byte) tombstone.List {
+	var gone tombstone.List
 	var lset labels.Labels
 	for i := range deletions {
 		d := &deletions[i].Deletion
@@ -296,7 +297,7 @@ func deletedFrom(deletions []wire.NumberedDeletion, tenant quorate.TenantID, can
 			lset = labelsOf(canonical)
 		}
 		if matchesAnySet(lset, [][]*labels.Matcher{d.Matchers}) {
-			gone = append(gone, &tombstone{index: deletions[i].ID, mint: d.MinTime, maxt: d.MaxTime})
+			gone = append(gone, &tombstone.Tombstone{Index: deletions[i].ID, MinTime: d.MinTime, MaxTime: d.MaxTime})
 		}
 	}
 	return gone

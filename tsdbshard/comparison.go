@@ -188,7 +188,7 @@ func (d *digester) run(refs []uint32) error {
 func (d *digester) series(ref uint32, live *image) (err error) {
 	v, out := d.view, &d.out
 	out.Tenant, out.Labels = d.tenants[v.catalog.TenantOf(ref)].ID, v.catalog.AppendCanonical(out.Labels[:0], ref)
-	gone := v.tombstones.of(ref)
+	gone := v.tombstones.Of(ref)
 	if d.parts, d.exemplars, err = d.flushed.appendNext(d.parts[:0], d.exemplars[:0], gone); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // DeleteResult is the result of one delete command (wire.Deletion).
@@ -29,7 +30,7 @@ func (s *Shard) applyDeletes(index uint64, commands [][]byte) ([]any, error) {
 		return nil, err
 	}
 	results := make([]any, len(commands))
-	var added tombstoneList
+	var added tombstone.List
 	for k := range deletions {
 		result := &DeleteResult{Sealed: s.st.bounds.State == quorate.SetSealed}
 		results[k] = result
@@ -41,8 +42,8 @@ func (s *Shard) applyDeletes(index uint64, commands [][]byte) ([]any, error) {
 		if err != nil {
 			return nil, fmt.Errorf("command %d: %w", k, err)
 		}
-		if result.Series = series.count(); result.Series > 0 {
-			added = append(added, &tombstone{index: index, mint: d.MinTime, maxt: d.MaxTime, series: series})
+		if result.Series = series.Count(); result.Series > 0 {
+			added = append(added, &tombstone.Tombstone{Index: index, MinTime: d.MinTime, MaxTime: d.MaxTime, Series: series})
 		}
 	}
 	s.mu.Lock()
@@ -50,7 +51,7 @@ func (s *Shard) applyDeletes(index uint64, commands [][]byte) ([]any, error) {
 	st := s.st
 	for _, t := range added {
 		st.addTombstone(t)
-		st.changes.noteRange(index, t.mint, t.maxt)
+		st.changes.noteRange(index, t.MinTime, t.MaxTime)
 	}
 	st.advance(index)
 	s.setTombstones(st.tombstones)
@@ -62,31 +63,19 @@ func (s *Shard) applyDeletes(index uint64, commands [][]byte) ([]any, error) {
 // frozen first. So every block and memcache with deleted samples ends before the
 // delete, and later samples go to others. The newest samples of the series are cleared
 // (PROTOCOL 18): a sample that is written again must not count as a duplicate.
-func (st *state) addTombstone(t *tombstone) {
-	if t.series.any(st.live.hasAny) {
+func (st *state) addTombstone(t *tombstone.Tombstone) {
+	if t.Series.Any(st.live.hasAny) {
 		st.freezeLive()
 	}
 	st.tombstones = append(slices.Clip(st.tombstones), t)
-	forgetNewest(st.table, t.series)
+	forgetNewest(st.table, t.Series)
 	st.noteForgotten()
 }
 
-// any reports whether does returns true for one of the refs.
-func (r refRuns) any(does func(ref uint32) bool) bool {
-	for _, run := range r {
-		for ref := run.first; ref < run.end; ref++ {
-			if does(ref) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // forgetNewest clears the newest samples of series.
-func forgetNewest(t *seriestable.Table, series refRuns) {
+func forgetNewest(t *seriestable.Table, series tombstone.Runs) {
 	for _, run := range series {
-		for ref := run.first; ref < run.end; ref++ {
+		for ref := run.First; ref < run.End; ref++ {
 			t.SetNewest(ref, &seriestable.Newest{})
 		}
 	}
@@ -94,20 +83,20 @@ func forgetNewest(t *seriestable.Table, series refRuns) {
 
 // selectSeries returns the series that a deletion's matchers select. Only the apply
 // goroutine calls it, so the table does not change during the call.
-func (s *Shard) selectSeries(d *wire.Deletion) (refRuns, error) {
+func (s *Shard) selectSeries(d *wire.Deletion) (tombstone.Runs, error) {
 	v := &View{shard: s, st: s.st, catalog: s.st.table.Catalog()}
 	r := &indexReader{tv: v.tenant(d.Tenant)}
 	selected, err := tsdb.PostingsForMatchers(uncanceled{}, r, d.IndexMatchers()...)
 	if err != nil {
 		return nil, err
 	}
-	var series refRuns
+	var series tombstone.Runs
 	for selected.Next() {
 		ref, err := r.ref(selected.At())
 		if err != nil {
 			return nil, err
 		}
-		series = series.add(ref)
+		series = series.Add(ref)
 	}
 	return series, selected.Err()
 }

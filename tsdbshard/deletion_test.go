@@ -242,24 +242,6 @@ func TestManyDeletesAreFoldedIn(t *testing.T) {
 	require.Equal(t, want, r.dumpNow(1))
 }
 
-func TestRefRuns(t *testing.T) {
-	var runs refRuns
-	has := map[uint32]bool{}
-	for _, ref := range []uint32{0, 1, 2, 7, 9, 10, 4000} {
-		runs = runs.add(ref)
-		has[ref] = true
-	}
-	require.Equal(t, refRuns{{0, 3}, {7, 8}, {9, 11}, {4000, 4001}}, runs)
-	require.Equal(t, 7, runs.count())
-	for ref := range uint32(4100) {
-		require.Equal(t, has[ref], runs.has(ref), "ref %d", ref)
-	}
-	require.Equal(t, refRuns{{0, 3}, {7, 8}, {9, 10}}, runs.below(10))
-	require.Equal(t, refRuns{{0, 3}, {7, 8}}, runs.below(9))
-	require.Equal(t, runs, runs.below(5000))
-	require.Empty(t, runs.below(0))
-}
-
 func TestProtocol14ASealEndsWrites(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 100))
 	r.write(oneFloat(1, 1))

@@ -146,7 +146,7 @@ func (s *scanner) findOlderParts(ref uint32, chain int) (err error) {
 	if s.parts = s.parts[:0]; len(v.files)+len(v.frozen) == 0 {
 		return nil
 	}
-	gone := v.tombstones.of(ref)
+	gone := v.tombstones.Of(ref)
 	for i := 0; i < len(v.files) && err == nil; i++ {
 		s.parts, err = v.files[i].appendUndeleted(g, s.parts, s.files[i].Chunks(chain), gone)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // Evaluate evaluates a plan over the series of a tenant; see kernel.Evaluation.
@@ -43,7 +44,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 			return nil, err
 		}
 	}
-	var gone tombstoneList
+	var gone tombstone.List
 	if mask := v.masks.of(tenant); mask != nil {
 		if gone, err = mask.tombstones(t); err != nil { //nolint:contextcheck // other queries wait for it, too
 			return nil, err
@@ -73,7 +74,7 @@ type sealedScanner struct {
 	sealedNamer
 	plan      *kernel.Plan
 	selected  int // the number of the evaluation's series
-	gone      tombstoneList
+	gone      tombstone.List
 	summaries *block.CanonicalTenant // nil if they are not read
 	run       int                    // of the last columns
 	steady    steadyRule
@@ -155,7 +156,7 @@ func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value f
 		if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
 			return err
 		}
-		if gone := s.gone.of(ref).intervals(); len(gone) > 0 || floatRows(space.chunks) == 0 {
+		if gone := s.gone.Of(ref).Intervals(); len(gone) > 0 || floatRows(space.chunks) == 0 {
 			if err := space.decodeNewest(ref, gone, visit, histograms); err != nil {
 				return err
 			}
@@ -192,7 +193,7 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 	summarized := to != nil && s.summaries != nil && space.summaries.Open(s.summaries)
 	defer space.summaries.Close()
 	for _, ref := range refs {
-		gone := s.gone.of(ref).intervals()
+		gone := s.gone.Of(ref).Intervals()
 		var day *summary.Day
 		if summarized && len(gone) == 0 && len(in) < manySlices {
 			day, err = space.summaries.Day(ref)
@@ -263,7 +264,7 @@ func (s *sealedScanner) AppendBounded(dst []kernel.BoundedChunk, ref uint32, in 
 	space := spareScanSpace.Get().(*scanSpace)
 	defer spareScanSpace.Put(space)
 	defer space.summaries.Close()
-	if s.summaries == nil || !space.summaries.Open(s.summaries) || len(s.gone.of(ref)) > 0 {
+	if s.summaries == nil || !space.summaries.Open(s.summaries) || len(s.gone.Of(ref)) > 0 {
 		return dst, false, nil
 	}
 	day, err := space.summaries.Day(ref)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // exemplarRow is one exemplar of a series.
@@ -47,6 +48,22 @@ func mergeExemplars(dst []exemplarRow) []exemplarRow {
 	slices.SortFunc(dst, compareExemplars)
 	dst = slices.CompactFunc(dst, func(a, b exemplarRow) bool { return compareExemplars(a, b) == 0 })
 	return dst[max(0, len(dst)-MaxExemplars):]
+}
+
+// undeletedExemplars removes the exemplars that the tombstones, all of one series, delete:
+// everything up to the end of their range. Otherwise replicas would differ. Each of
+// them keeps the newest MaxExemplars per block or memcache and does not know which
+// older ones another still has. So a delete must leave the same kind of rest as
+// MaxExemplars does: the newest of a series, from some point on.
+func undeletedExemplars(list []exemplarRow, gone tombstone.List) []exemplarRow {
+	if len(gone) == 0 {
+		return list
+	}
+	last := gone[0].MaxTime
+	for _, t := range gone[1:] {
+		last = max(last, t.MaxTime)
+	}
+	return slices.DeleteFunc(list, func(e exemplarRow) bool { return e.t <= last })
 }
 
 // exemplarQuerier reads one tenant's exemplars.

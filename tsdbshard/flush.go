@@ -63,7 +63,7 @@ func (s *Shard) Freeze() (quorate.Frozen, error) {
 			set: s.cfg.Set, lo: st.manifestIndex, frozen: st.frozen, tombstones: st.tombstones,
 			firstRef: st.filesNext, catalog: st.table.Catalog(),
 		},
-		compact: s.compactRequested != s.compacted || st.tombstones.tooMany(),
+		compact: s.compactRequested != s.compacted || tooManyTombstones(st.tombstones),
 		request: s.compactRequested,
 	}
 	for _, tn := range st.table.Tenants() {
@@ -189,7 +189,7 @@ func (f *frozenState) persist(ctx context.Context, index uint64) ([]byte, error)
 	}
 	m := f.base
 	slices.SortFunc(m.tenants, func(a, b tenantRange) int { return cmp.Compare(a.tenant, b.tenant) })
-	m.tombstones = f.src.tombstones.needed(f.files, nil)
+	m.tombstones = neededTombstones(f.src.tombstones, f.files, nil)
 	for _, b := range f.files {
 		m.files = append(m.files, b.entry)
 	}
@@ -260,7 +260,7 @@ func (f *frozenState) Published() {
 		st.filesNext = f.src.catalog.Next()
 		f.file = nil // now owned by the state
 	}
-	st.tombstones = st.tombstones.needed(st.files, st.frozen)
+	st.tombstones = neededTombstones(st.tombstones, st.files, st.frozen)
 	s.setTombstones(st.tombstones)
 	if f.compact {
 		s.compacted = f.request

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 const (
@@ -66,7 +67,7 @@ func (v *View) flushedRows(order []uint32, g *gatherer, yield func() error) *flu
 
 // appendNext appends the samples and exemplars of the next series, without those that its tombstones
 // delete. Their bytes are valid until the next call.
-func (r *flushedRows) appendNext(parts []part, exemplars []exemplarRow, gone tombstoneList) (_ []part, _ []exemplarRow, err error) {
+func (r *flushedRows) appendNext(parts []part, exemplars []exemplarRow, gone tombstone.List) (_ []part, _ []exemplarRow, err error) {
 	if r.next == len(r.series) {
 		if err := r.readBatch(); err != nil {
 			return nil, nil, err
@@ -77,7 +78,7 @@ func (r *flushedRows) appendNext(parts []part, exemplars []exemplarRow, gone tom
 	for n := s.first; n != 0 && err == nil; n = r.records[n].next {
 		record, from := &r.records[n], len(parts)
 		if parts = appendCopiedParts(parts, r.data[record.at:]); len(gone) > 0 {
-			parts, err = r.g.mask(parts, from, gone.after(r.view.files[record.file].entry.hi).intervals())
+			parts, err = r.g.mask(parts, from, gone.After(r.view.files[record.file].entry.hi).Intervals())
 		}
 	}
 	return parts, append(exemplars, r.exemplars[s.from:s.to]...), err
@@ -154,7 +155,7 @@ func (r *flushedRows) readExemplars() (err error) {
 	for at, ref := range r.refs {
 		s := &r.series[uint32(r.sorted[at])]
 		s.from = uint32(len(r.exemplars))
-		if r.exemplars, err = v.appendFlushedExemplars(r.exemplars, ref, v.tombstones.of(ref)); err != nil {
+		if r.exemplars, err = v.appendFlushedExemplars(r.exemplars, ref, v.tombstones.Of(ref)); err != nil {
 			return err
 		}
 		s.to = uint32(len(r.exemplars))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/internal/timeorder"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // gatherer collects the parts of one series after the other. It keeps scratch space for
@@ -96,7 +97,7 @@ func (g *gatherer) mask(parts []part, from int, gone tombstones.Intervals) ([]pa
 	parts = parts[:from]
 	for i := range touched {
 		p := &touched[i]
-		switch some, whole := covers(gone, p.MinTime, p.MaxTime); {
+		switch some, whole := tombstone.Covers(gone, p.MinTime, p.MaxTime); {
 		case !some:
 			parts = append(parts, *p)
 			continue
@@ -107,7 +108,7 @@ func (g *gatherer) mask(parts []part, from int, gone tombstones.Intervals) ([]pa
 		if g.samples, err = g.decode(g.samples[:0], p); err != nil {
 			return nil, err
 		}
-		g.samples = slices.DeleteFunc(g.samples, func(s sample) bool { return deletes(gone, s.T) })
+		g.samples = slices.DeleteFunc(g.samples, func(s sample) bool { return tombstone.Deletes(gone, s.T) })
 		chunks, err := g.encoder().AppendChunks(nil, g.samples)
 		if err != nil {
 			return nil, err

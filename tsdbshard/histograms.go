@@ -145,7 +145,7 @@ func (s *sealedScanner) Confine(to kernel.Slice) { s.confined = &to }
 // the resets are, so counts and sums need no buckets.
 func (s *sealedScanner) visitSummarized(space *scanSpace, ref uint32, visit func(uint32, *kernel.Columns)) (done bool, err error) {
 	r := &space.columns
-	if s.stretches == nil || len(s.gone.of(ref)) > 0 || !space.summaries.Open(s.stretches) {
+	if s.stretches == nil || len(s.gone.Of(ref)) > 0 || !space.summaries.Open(s.stretches) {
 		return false, nil
 	}
 	ends, err := space.summaries.Histograms(ref)

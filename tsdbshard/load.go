@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
@@ -46,8 +45,8 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 		st.files = append(st.files, f)
 		// A delete before the end of this file clears the newest samples that older
 		// files recorded. Those in this file were written after the delete was applied.
-		for _, t := range m.tombstones.after(before).until(e.hi) {
-			forgetNewest(st.table, t.series.below(st.table.Next()))
+		for _, t := range m.tombstones.After(before).Until(e.hi) {
+			forgetNewest(st.table, t.Series.Below(st.table.Next()))
 		}
 		before = e.hi
 		if hashes, err = st.table.Load(hashes, f.delta); err == nil {
@@ -60,8 +59,8 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	if err := st.table.IndexLoaded(hashes); err != nil {
 		return nil, fmt.Errorf("blocks in %s: %w", s.cfg.Dir, err)
 	}
-	for _, t := range m.tombstones.after(before) {
-		forgetNewest(st.table, t.series.below(st.table.Next()))
+	for _, t := range m.tombstones.After(before) {
+		forgetNewest(st.table, t.Series.Below(st.table.Next()))
 	}
 	if st.table.Next() != m.next {
 		return nil, fmt.Errorf("shard manifest: %w: next ref %d, the files define %d", ErrDamaged, m.next, st.table.Next())
@@ -95,20 +94,6 @@ func (st *state) loadFile(f *blockFile) error {
 		st.setMetadata(t.AddTenant(id), m)
 		return nil
 	})
-}
-
-// below returns the refs of the set that are below next.
-func (r refRuns) below(next uint32) refRuns {
-	n := len(r)
-	for n > 0 && r[n-1].first >= next {
-		n--
-	}
-	if n == 0 || r[n-1].end <= next {
-		return r[:n]
-	}
-	cut := slices.Clone(r[:n])
-	cut[n-1].end = next
-	return cut
 }
 
 // sweep removes the blocks that neither the manifest lists nor anyone reads: those of a

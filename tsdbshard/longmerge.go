@@ -76,7 +76,7 @@ func (s *Shard) beginMerge() (*longMerge, *deltaSource) {
 		firstRef: definedBefore(st.files[:m.from]), catalog: st.table.Catalog(),
 	}
 	src.catalog.CutAt(definedBefore(st.files[:m.to]))
-	src.tombstones = st.tombstones.until(src.hi) // later ones mask the result
+	src.tombstones = st.tombstones.Until(src.hi) // later ones mask the result
 	for _, tn := range st.table.Tenants() {
 		src.tenants = append(src.tenants, tn.ID)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 const manifestMagic = "QSM"
@@ -24,7 +25,7 @@ type manifest struct {
 	next       uint32    // the next ref; all below are defined in the files
 	lastWrite  uint64    // index of the last entry that stored a sample
 	tenants    []tenantRange
-	tombstones tombstoneList // only those that mask a file
+	tombstones tombstone.List // only those that mask a file
 	files      []fileEntry
 }
 
@@ -81,7 +82,7 @@ func (m *manifest) encode(format quorate.Format) []byte {
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.tombstones)))
 	for _, t := range m.tombstones {
-		dst = t.append(dst)
+		dst = appendTombstone(dst, t)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.files)))
 	for i := range m.files {
@@ -90,16 +91,16 @@ func (m *manifest) encode(format quorate.Format) []byte {
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst, castagnoli))
 }
 
-func (t *tombstone) append(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, t.index)
-	dst = binary.AppendVarint(dst, t.mint)
-	dst = binary.AppendVarint(dst, t.maxt)
-	dst = binary.AppendUvarint(dst, uint64(len(t.series)))
+func appendTombstone(dst []byte, t *tombstone.Tombstone) []byte {
+	dst = binary.AppendUvarint(dst, t.Index)
+	dst = binary.AppendVarint(dst, t.MinTime)
+	dst = binary.AppendVarint(dst, t.MaxTime)
+	dst = binary.AppendUvarint(dst, uint64(len(t.Series)))
 	end := uint32(0)
-	for _, run := range t.series {
-		dst = binary.AppendUvarint(dst, uint64(run.first-end))
-		dst = binary.AppendUvarint(dst, uint64(run.end-run.first))
-		end = run.end
+	for _, run := range t.Series {
+		dst = binary.AppendUvarint(dst, uint64(run.First-end))
+		dst = binary.AppendUvarint(dst, uint64(run.End-run.First))
+		end = run.End
 	}
 	return dst
 }
@@ -160,10 +161,10 @@ func decodeManifest(b []byte) (*manifest, error) {
 }
 
 // tombstone reads a tombstone over series below next.
-func (r *reader) tombstone(next uint32) *tombstone {
-	t := &tombstone{index: r.Uvarint(), mint: r.Varint(), maxt: r.Varint()}
+func (r *reader) tombstone(next uint32) *tombstone.Tombstone {
+	t := &tombstone.Tombstone{Index: r.Uvarint(), MinTime: r.Varint(), MaxTime: r.Varint()}
 	n := r.Count(2)
-	t.series = make(refRuns, 0, n)
+	t.Series = make(tombstone.Runs, 0, n)
 	end := uint64(0)
 	for i := range n {
 		gap, length := r.Uvarint(), r.Uvarint()
@@ -173,10 +174,10 @@ func (r *reader) tombstone(next uint32) *tombstone {
 		if r.Bad {
 			break
 		}
-		t.series = append(t.series, refRun{first: uint32(end + gap), end: uint32(end + gap + length)})
+		t.Series = append(t.Series, tombstone.Run{First: uint32(end + gap), End: uint32(end + gap + length)})
 		end += gap + length
 	}
-	if len(t.series) == 0 || t.mint > t.maxt {
+	if len(t.Series) == 0 || t.MinTime > t.MaxTime {
 		r.Fail()
 	}
 	return t
@@ -218,10 +219,10 @@ func (m *manifest) check() error {
 	}
 	last := uint64(0)
 	for _, t := range m.tombstones {
-		if t.index < last || len(m.files) == 0 || t.index <= m.files[0].hi {
-			return fmt.Errorf("shard manifest: %w: tombstone of entry %d is out of order (after %d) or masks no file", ErrDamaged, t.index, last)
+		if t.Index < last || len(m.files) == 0 || t.Index <= m.files[0].hi {
+			return fmt.Errorf("shard manifest: %w: tombstone of entry %d is out of order (after %d) or masks no file", ErrDamaged, t.Index, last)
 		}
-		last = t.index
+		last = t.Index
 	}
 	return nil
 }
@@ -231,8 +232,8 @@ func (m *manifest) checkIndex(index uint64) error {
 	if n := len(m.files); n > 0 && m.files[n-1].hi > index {
 		return fmt.Errorf("shard manifest: %w: file %s ends after the manifest's index %d", ErrDamaged, m.files[n-1].name(), index)
 	}
-	if n := len(m.tombstones); n > 0 && m.tombstones[n-1].index > index {
-		return fmt.Errorf("shard manifest: %w: tombstone of entry %d is after the manifest's index %d", ErrDamaged, m.tombstones[n-1].index, index)
+	if n := len(m.tombstones); n > 0 && m.tombstones[n-1].Index > index {
+		return fmt.Errorf("shard manifest: %w: tombstone of entry %d is after the manifest's index %d", ErrDamaged, m.tombstones[n-1].Index, index)
 	}
 	if m.seal != nil && m.seal.Index > index || m.lastWrite > index {
 		return fmt.Errorf("shard manifest: %w: it refers to entries after its index %d", ErrDamaged, index)

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // maskedTenant is a tenant of a sealed set without the samples deleted since the seal.
@@ -59,7 +60,7 @@ type maskedIndex struct {
 	selection.Reader
 
 	stored tsdb.ChunkReader
-	gone   tombstoneList
+	gone   tombstone.List
 
 	mu       sync.Mutex
 	gatherer *gatherer // one for all series, since its scratch space costs more than a chunk
@@ -70,14 +71,14 @@ func (r *maskedIndex) Series(ref storage.SeriesRef, builder *labels.ScratchBuild
 	if err := r.Reader.Series(ref, builder, metas); err != nil || metas == nil {
 		return err
 	}
-	gone := r.gone.of(uint32(ref)).intervals()
+	gone := r.gone.Of(uint32(ref)).Intervals()
 	if len(gone) == 0 {
 		return nil
 	}
 	all := slices.Clone(*metas)
 	*metas = (*metas)[:0]
 	for _, meta := range all {
-		switch some, whole := covers(gone, meta.MinTime, meta.MaxTime); {
+		switch some, whole := tombstone.Covers(gone, meta.MinTime, meta.MaxTime); {
 		case !some:
 			*metas = append(*metas, meta)
 		case !whole:

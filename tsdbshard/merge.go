@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 const (
@@ -39,7 +40,9 @@ const (
 	maxTombstoneBytes = 4 << 20
 )
 
-func (l tombstoneList) tooMany() bool { return len(l) > maxTombstones || l.bytes() > maxTombstoneBytes }
+func tooManyTombstones(l tombstone.List) bool {
+	return len(l) > maxTombstones || l.Bytes() > maxTombstoneBytes
+}
 
 // weight is the size by which files are compared. Bytes are unsuitable, because data in
 // memory has another size than in a file.
@@ -103,7 +106,7 @@ type deltaSource struct {
 	// The files and then the memcaches to merge, in log order.
 	files      []*blockFile
 	frozen     []frozenCache
-	tombstones tombstoneList
+	tombstones tombstone.List
 	// Series [firstRef, next) are defined in the block.
 	firstRef uint32
 	catalog  seriestable.Catalog
@@ -152,7 +155,7 @@ func rowsOf(files []*blockFile) ([]*fileRows, error) {
 }
 
 // take appends the samples of the current row that no tombstone deletes, and advances.
-func (r *fileRows) take(g *gatherer, dst []part, gone tombstoneList) ([]part, error) {
+func (r *fileRows) take(g *gatherer, dst []part, gone tombstone.List) ([]part, error) {
 	dst, err := r.file.appendUndeleted(g, dst, r.Chunks(), gone)
 	if err != nil {
 		return nil, err
@@ -246,7 +249,7 @@ func (m *deltaMerger) series(ctx context.Context) error {
 }
 
 func (m *deltaMerger) row(ref uint32) error {
-	gone := m.src.tombstones.of(ref)
+	gone := m.src.tombstones.Of(ref)
 	m.parts = m.parts[:0]
 	var newest seriestable.Newest
 	var err error
@@ -254,7 +257,7 @@ func (m *deltaMerger) row(ref uint32) error {
 		if !r.more || r.Ref() != ref {
 			continue
 		}
-		if n := r.Newest(); n.Kind != 0 && len(gone.after(r.file.entry.hi)) == 0 {
+		if n := r.Newest(); n.Kind != 0 && len(gone.After(r.file.entry.hi)) == 0 {
 			newest = seriestable.Newest{Time: n.Time, Bits: n.Bits, Start: n.Start, Kind: seriestable.Kind(n.Kind)}
 		}
 		if m.parts, err = r.take(m.g, m.parts, gone); err != nil {
@@ -263,7 +266,7 @@ func (m *deltaMerger) row(ref uint32) error {
 	}
 	for i := range m.src.frozen {
 		c := &m.src.frozen[i]
-		if s, ok := c.newestOf(ref); ok && len(gone.after(c.hi)) == 0 {
+		if s, ok := c.newestOf(ref); ok && len(gone.After(c.hi)) == 0 {
 			newest = s
 		}
 		if m.parts, err = c.appendParts(m.g, m.parts, ref, gone); err != nil {
@@ -370,7 +373,7 @@ func (m *deltaMerger) exemplars(ctx context.Context) error {
 				return err
 			}
 		}
-		gone := m.src.tombstones.of(ref)
+		gone := m.src.tombstones.Of(ref)
 		list = list[:0]
 		var err error
 		for _, f := range m.src.files {

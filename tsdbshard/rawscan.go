@@ -116,7 +116,7 @@ func (s *sealedSource) partsOf(refs []uint32, i int) (_ []part, err error) {
 	if s.chunks, err = s.AppendChunks(s.chunks[:0], refs[i]); err != nil {
 		return nil, err
 	}
-	s.parts, err = s.gatherer.mask(appendAsParts(s.parts[:0], s.chunks), 0, s.gone.of(refs[i]).intervals())
+	s.parts, err = s.gatherer.mask(appendAsParts(s.parts[:0], s.chunks), 0, s.gone.Of(refs[i]).Intervals())
 	return s.parts, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // OpenRemote is OpenSealed for a canonical block that Config.Remote has. It reads nothing; the first
@@ -133,7 +134,7 @@ func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, 
 	if seeking == nil && rates == nil || !space.summaries.Open(t) {
 		return refs, nil
 	}
-	var gone tombstoneList
+	var gone tombstone.List
 	if mask := v.masks.of(tenant); mask != nil {
 		if gone, err = mask.tombstones(t); err != nil {
 			return nil, err
@@ -142,7 +143,7 @@ func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, 
 	return slices.DeleteFunc(slices.Clone(refs), func(ref uint32) bool {
 		day, _ := space.summaries.Day(ref) // the evaluation meets the error again
 		switch {
-		case len(gone.of(ref)) > 0:
+		case len(gone.Of(ref)) > 0:
 			return false
 		case day != nil:
 			return seeking != nil && seeking.Suffices(day)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // replayer applies the log of a damaged replica, for Rescue and Salvage (PROTOCOL 37).
@@ -147,7 +148,7 @@ func pick[T any](column []T, rows []wire.RowSeries) (picked []T) {
 type refMap struct {
 	// end is the first ref that is not known. lost are those before it without a series.
 	end  uint32
-	lost refRuns
+	lost tombstone.Runs
 }
 
 // of returns a series' new ref, and whether it has one. For a lost series, it returns the
@@ -155,10 +156,10 @@ type refMap struct {
 func (m *refMap) of(ref uint32) (_ uint32, kept bool) {
 	to, kept := ref, ref < m.end
 	for _, run := range m.lost {
-		if ref < run.first {
+		if ref < run.First {
 			break
 		}
-		to, kept = to-(min(ref, run.end)-run.first), kept && ref >= run.end
+		to, kept = to-(min(ref, run.End)-run.First), kept && ref >= run.End
 	}
 	return to, kept
 }
@@ -166,6 +167,6 @@ func (m *refMap) of(ref uint32) (_ uint32, kept bool) {
 // skipTo notes that the series before a ref are lost, unless they are known already.
 func (m *refMap) skipTo(ref uint32) {
 	for ; m.end < ref; m.end++ {
-		m.lost = m.lost.add(m.end)
+		m.lost = m.lost.Add(m.end)
 	}
 }

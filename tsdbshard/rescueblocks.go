@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // blockCopier copies the blocks of a survey to another directory. It links whole blocks.
@@ -49,7 +50,7 @@ func (c *blockCopier) copyAll(ctx context.Context) (*manifest, error) {
 		m.tenants = c.guessRanges(m.files)
 	}
 	if len(m.files) > 0 {
-		m.tombstones = c.tombstones(old.tombstones.after(m.files[0].hi))
+		m.tombstones = c.tombstones(old.tombstones.After(m.files[0].hi))
 	}
 	return m, c.to.Disk.SyncDir(c.to.Dir)
 }
@@ -173,18 +174,18 @@ func (c *blockCopier) rewriteRows(ctx context.Context, delta *block.Delta, w *bl
 }
 
 // tombstones translates tombstones to the new refs.
-func (c *blockCopier) tombstones(old tombstoneList) (list tombstoneList) {
+func (c *blockCopier) tombstones(old tombstone.List) (list tombstone.List) {
 	for _, t := range old {
-		var series refRuns
-		for _, run := range t.series {
-			for old := run.first; old < run.end; old++ {
+		var series tombstone.Runs
+		for _, run := range t.Series {
+			for old := run.First; old < run.End; old++ {
 				if ref, kept := c.refs.of(old); kept {
-					series = series.add(ref)
+					series = series.Add(ref)
 				}
 			}
 		}
 		if len(series) > 0 {
-			list = append(list, &tombstone{index: t.index, mint: t.mint, maxt: t.maxt, series: series})
+			list = append(list, &tombstone.Tombstone{Index: t.Index, MinTime: t.MinTime, MaxTime: t.MaxTime, Series: series})
 		}
 	}
 	return list

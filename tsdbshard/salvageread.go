@@ -74,7 +74,7 @@ func (s *Salvage) Each(id quorate.TenantID, skip uint32, visit func(*SalvagedSer
 func (s *Salvage) series(g *gatherer, ref uint32) *SalvagedSeries {
 	v := s.view
 	found := &SalvagedSeries{Labels: v.catalog.LabelSet(ref)}
-	gone := v.tombstones.of(ref)
+	gone := v.tombstones.Of(ref)
 	var parts []part
 	var exemplars []exemplarRow
 	for _, f := range v.files {

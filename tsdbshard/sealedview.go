@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // SealedView shows a sealed set without the samples of some deletions. Any number of
@@ -86,12 +87,12 @@ type tenantMask struct {
 
 	mu       sync.Mutex
 	resolved bool
-	list     tombstoneList
+	list     tombstone.List
 }
 
 // tombstones returns the deletions as tombstones. It resolves their matchers on the
 // first call.
-func (m *tenantMask) tombstones(t *block.CanonicalTenant) (tombstoneList, error) {
+func (m *tenantMask) tombstones(t *block.CanonicalTenant) (tombstone.List, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.resolved {
@@ -101,15 +102,15 @@ func (m *tenantMask) tombstones(t *block.CanonicalTenant) (tombstoneList, error)
 	if err != nil {
 		return nil, err
 	}
-	var list tombstoneList
+	var list tombstone.List
 	for _, d := range m.deletions {
 		selected, err := tsdb.PostingsForMatchers(uncanceled{}, index, d.Deletion.IndexMatchers()...)
 		if err != nil {
 			return nil, fmt.Errorf("select for deletion %d: %w", d.ID, err)
 		}
-		gone := &tombstone{index: d.ID, mint: d.Deletion.MinTime, maxt: d.Deletion.MaxTime}
+		gone := &tombstone.Tombstone{Index: d.ID, MinTime: d.Deletion.MinTime, MaxTime: d.Deletion.MaxTime}
 		for selected.Next() {
-			gone.series = gone.series.add(uint32(selected.At()))
+			gone.Series = gone.Series.Add(uint32(selected.At()))
 		}
 		if err := selected.Err(); err != nil {
 			return nil, fmt.Errorf("select for deletion %d: %w", d.ID, err)

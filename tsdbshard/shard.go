@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // ownCacheBytes is the size of the page cache of a shard that shares none.
@@ -202,7 +203,7 @@ func (s *Shard) account(next *state) {
 			s.metrics.lingering.Add(s.st.lingering)
 		}
 	}
-	var tombstones tombstoneList
+	var tombstones tombstone.List
 	if next != nil {
 		s.metrics.files.Add(float64(len(next.files)))
 		tombstones = next.tombstones
@@ -227,10 +228,10 @@ func (s *Shard) measureData(st *state) {
 }
 
 // setTombstones updates the gauges of tombstones.
-func (s *Shard) setTombstones(l tombstoneList) {
+func (s *Shard) setTombstones(l tombstone.List) {
 	s.metrics.tombstones.Add(float64(len(l) - s.tombstones))
-	s.metrics.tombstoneBytes.Add(float64(l.bytes() - s.tombstoneBytes))
-	s.tombstones, s.tombstoneBytes = len(l), l.bytes()
+	s.metrics.tombstoneBytes.Add(float64(l.Bytes() - s.tombstoneBytes))
+	s.tombstones, s.tombstoneBytes = len(l), l.Bytes()
 }
 
 // Bounds returns the set's bounds after the last applied entry. They are zero before

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // state is everything that a Restore replaces: the series table and the samples, from
@@ -42,7 +43,7 @@ type state struct {
 	frozen      []frozenCache // in log order; replaced, never changed in place
 	files       []*blockFile  // in log order; replaced, never changed in place
 	// tombstones are the deletes that mask a file or a frozen memcache.
-	tombstones tombstoneList
+	tombstones tombstone.List
 	// forgotten is the time, ms, up to which a series may have samples that are later
 	// than its newest sample in the table. A delete clears that sample, and the next one
 	// counts as in order whatever its time. This outlasts the delete's tombstone.
@@ -66,7 +67,7 @@ type frozenCache struct {
 
 // appendParts appends the memcache's samples of a series, without those that the
 // tombstones delete. All tombstones are of that series.
-func (c *frozenCache) appendParts(g *gatherer, dst []part, ref uint32, gone tombstoneList) ([]part, error) {
+func (c *frozenCache) appendParts(g *gatherer, dst []part, ref uint32, gone tombstone.List) ([]part, error) {
 	img, ok := c.imageOf(ref)
 	if !ok {
 		return dst, nil
@@ -76,14 +77,14 @@ func (c *frozenCache) appendParts(g *gatherer, dst []part, ref uint32, gone tomb
 	if err != nil {
 		return nil, err
 	}
-	return g.mask(dst, from, gone.after(c.hi).intervals())
+	return g.mask(dst, from, gone.After(c.hi).Intervals())
 }
 
 // appendExemplars appends the memcache's exemplars of a series in the same way.
-func (c *frozenCache) appendExemplars(dst []exemplarRow, ref uint32, gone tombstoneList) []exemplarRow {
+func (c *frozenCache) appendExemplars(dst []exemplarRow, ref uint32, gone tombstone.List) []exemplarRow {
 	from := len(dst)
 	dst = append(dst, c.exemplars(ref)...)
-	return append(dst[:from], gone.after(c.hi).keepExemplars(dst[from:])...)
+	return append(dst[:from], undeletedExemplars(dst[from:], gone.After(c.hi))...)
 }
 
 // freezeLive moves the live memcache to the end of the frozen ones, unless it is empty.
@@ -103,14 +104,14 @@ func (st *state) makeRoom() {
 	}
 }
 
-// needed returns the tombstones that mask a file or a frozen memcache. The first of
-// these has the lowest end.
-func (l tombstoneList) needed(files []*blockFile, frozen []frozenCache) tombstoneList {
+// neededTombstones returns the tombstones that mask a file or a frozen memcache. The first
+// of these has the lowest end.
+func neededTombstones(l tombstone.List, files []*blockFile, frozen []frozenCache) tombstone.List {
 	switch {
 	case len(files) > 0:
-		return l.after(files[0].entry.hi)
+		return l.After(files[0].entry.hi)
 	case len(frozen) > 0:
-		return l.after(frozen[0].hi)
+		return l.After(frozen[0].hi)
 	}
 	return nil
 }

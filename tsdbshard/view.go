@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // View is the shard's state at one applied index. Applying later entries does not
@@ -30,7 +31,7 @@ type View struct {
 
 	files         []*blockFile
 	frozen        []frozenCache
-	tombstones    tombstoneList
+	tombstones    tombstone.List
 	forgotten     int64 // see state
 	live          *memcache
 	liveChunks    [][]byte
@@ -155,7 +156,7 @@ func (v *View) liveImages(dst []image, refs []uint32) []image {
 // appendParts appends the parts of a series that a gatherer wants, in log order: files,
 // frozen memcaches, and the live memcache's image.
 func (v *View) appendParts(g *gatherer, dst []part, ref uint32, live *image) ([]part, error) {
-	gone := v.tombstones.of(ref)
+	gone := v.tombstones.Of(ref)
 	var err error
 	for _, f := range v.files {
 		if dst, err = f.appendParts(g, dst, ref, gone); err != nil {
@@ -166,7 +167,7 @@ func (v *View) appendParts(g *gatherer, dst []part, ref uint32, live *image) ([]
 }
 
 // appendUnflushed is the part of appendParts that reads the memcaches.
-func (v *View) appendUnflushed(g *gatherer, dst []part, ref uint32, gone tombstoneList, live *image) (_ []part, err error) {
+func (v *View) appendUnflushed(g *gatherer, dst []part, ref uint32, gone tombstone.List, live *image) (_ []part, err error) {
 	for i := range v.frozen {
 		if dst, err = v.frozen[i].appendParts(g, dst, ref, gone); err != nil {
 			return nil, err
@@ -177,7 +178,7 @@ func (v *View) appendUnflushed(g *gatherer, dst []part, ref uint32, gone tombsto
 
 // exemplars returns the exemplars of a series in ascending order.
 func (v *View) exemplars(ref uint32) ([]exemplarRow, error) {
-	gone := v.tombstones.of(ref)
+	gone := v.tombstones.Of(ref)
 	list, err := v.appendFlushedExemplars(nil, ref, gone)
 	if err != nil {
 		return nil, err
@@ -185,7 +186,7 @@ func (v *View) exemplars(ref uint32) ([]exemplarRow, error) {
 	return mergeExemplars(v.appendUnflushedExemplars(list, ref, gone, &v.liveImages(nil, []uint32{ref})[0])), nil
 }
 
-func (v *View) appendFlushedExemplars(dst []exemplarRow, ref uint32, gone tombstoneList) (_ []exemplarRow, err error) {
+func (v *View) appendFlushedExemplars(dst []exemplarRow, ref uint32, gone tombstone.List) (_ []exemplarRow, err error) {
 	for _, f := range v.files {
 		if dst, err = f.appendExemplars(dst, ref, gone); err != nil {
 			return nil, err
@@ -194,7 +195,7 @@ func (v *View) appendFlushedExemplars(dst []exemplarRow, ref uint32, gone tombst
 	return dst, nil
 }
 
-func (v *View) appendUnflushedExemplars(dst []exemplarRow, ref uint32, gone tombstoneList, live *image) []exemplarRow {
+func (v *View) appendUnflushedExemplars(dst []exemplarRow, ref uint32, gone tombstone.List, live *image) []exemplarRow {
 	for i := range v.frozen {
 		dst = v.frozen[i].appendExemplars(dst, ref, gone)
 	}

@@ -1,0 +1,61 @@
+package tombstone
+
+import (
+	"slices"
+	"sort"
+)
+
+// Run is the refs from first to end, end exclusive.
+type Run struct{ First, End uint32 }
+
+// Runs is a set of refs: runs in ascending order that are not adjacent.
+type Runs []Run
+
+// Add adds a ref that is greater than all in the set.
+func (r Runs) Add(ref uint32) Runs {
+	if last := len(r) - 1; last >= 0 && r[last].End == ref {
+		r[last].End++
+		return r
+	}
+	return append(r, Run{First: ref, End: ref + 1})
+}
+
+func (r Runs) has(ref uint32) bool {
+	i := sort.Search(len(r), func(i int) bool { return r[i].End > ref })
+	return i < len(r) && r[i].First <= ref
+}
+
+// Count returns the number of refs.
+func (r Runs) Count() int {
+	n := 0
+	for _, run := range r {
+		n += int(run.End - run.First)
+	}
+	return n
+}
+
+// Any reports whether does returns true for one of the refs.
+func (r Runs) Any(does func(ref uint32) bool) bool {
+	for _, run := range r {
+		for ref := run.First; ref < run.End; ref++ {
+			if does(ref) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Below returns the refs of the set that are below next.
+func (r Runs) Below(next uint32) Runs {
+	n := len(r)
+	for n > 0 && r[n-1].First >= next {
+		n--
+	}
+	if n == 0 || r[n-1].End <= next {
+		return r[:n]
+	}
+	cut := slices.Clone(r[:n])
+	cut[n-1].End = next
+	return cut
+}
