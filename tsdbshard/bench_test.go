@@ -247,7 +247,7 @@ func BenchmarkFlushAndOpen(b *testing.B) {
 		payload, err = f.Persist(context.Background(), last)
 		require.NoError(b, err)
 		b.StopTimer()
-		bytes = f.(*frozenState).file.entry.bytes
+		bytes = f.(*frozenState).file.entry.Bytes
 		f.Published()
 		require.NoError(b, s.Close())
 		b.StartTimer()

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
@@ -19,7 +20,7 @@ import (
 // Persist that merges it hold references. The last release closes the file, and removes
 // it if no published manifest lists it any more (PROTOCOL 23).
 type blockFile struct {
-	entry fileEntry
+	entry manifest.File
 	delta *block.Delta
 	// arriving is nil unless the file was missing when it was opened.
 	arriving *arrivingFile
@@ -42,9 +43,9 @@ const (
 
 // openBlockFile opens the file of a manifest entry and checks that it matches the
 // entry.
-func (s *Shard) openBlockFile(e *fileEntry, firstRef uint32) (_ *blockFile, err error) {
+func (s *Shard) openBlockFile(e *manifest.File, firstRef uint32) (_ *blockFile, err error) {
 	cfg := &s.cfg
-	path := filepath.Join(cfg.Dir, e.name())
+	path := filepath.Join(cfg.Dir, e.Name())
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("block %s: %w", path, err)
@@ -53,7 +54,7 @@ func (s *Shard) openBlockFile(e *fileEntry, firstRef uint32) (_ *blockFile, err 
 	f, err := cfg.open(path)
 	var arriving *arrivingFile
 	if errors.Is(err, fs.ErrNotExist) {
-		if remote := cfg.remote(e.info()); remote != nil {
+		if remote := cfg.remote(infoOf(e)); remote != nil {
 			arriving = &arrivingFile{RemoteFile: remote, disk: cfg.Disk, path: path}
 			f, err = arriving, nil
 		}
@@ -61,11 +62,11 @@ func (s *Shard) openBlockFile(e *fileEntry, firstRef uint32) (_ *blockFile, err 
 	if err != nil {
 		return nil, err
 	}
-	delta, err := block.OpenDelta(f, block.DeltaHeader{Set: cfg.Set, Lo: e.lo, Hi: e.hi, FirstRef: firstRef}, block.WithCache(cfg.Cache), block.WithDamaged("", cfg.tellDamaged(path)))
+	delta, err := block.OpenDelta(f, block.DeltaHeader{Set: cfg.Set, Lo: e.Lo, Hi: e.Hi, FirstRef: firstRef}, block.WithCache(cfg.Cache), block.WithDamaged("", cfg.tellDamaged(path)))
 	if err != nil {
 		return nil, errors.Join(blockError(err), f.Close())
 	}
-	if found := entryOf(e.lo, e.hi, delta.Summary(), e.sha256); found != *e {
+	if found := manifest.FileOf(e.Lo, e.Hi, delta.Summary(), e.SHA256); found != *e {
 		return nil, errors.Join(fmt.Errorf("%w: the manifest says %+v, the file is %+v", ErrDamaged, *e, found), delta.Release())
 	}
 	b := &blockFile{entry: *e, delta: delta, arriving: arriving, cfg: cfg, log: s.log, names: &s.names}
@@ -114,7 +115,7 @@ func (b *blockFile) read(err error) error {
 		return nil
 	}
 	b.cfg.Metrics.readErrors.Inc()
-	return fmt.Errorf("block %s: %w", filepath.Join(b.cfg.Dir, b.entry.name()), blockError(err))
+	return fmt.Errorf("block %s: %w", filepath.Join(b.cfg.Dir, b.entry.Name()), blockError(err))
 }
 
 func (b *blockFile) retain() { b.refs.Add(1) }
@@ -135,7 +136,7 @@ func (b *blockFile) release() {
 		return
 	}
 	if err := b.delta.Release(); err != nil {
-		b.log.Warn("failed to close block", "set", b.cfg.Set, "file", b.entry.name(), "err", err)
+		b.log.Warn("failed to close block", "set", b.cfg.Set, "file", b.entry.Name(), "err", err)
 	}
 	b.names.Lock()
 	defer b.names.Unlock()
@@ -143,9 +144,9 @@ func (b *blockFile) release() {
 		return
 	}
 	// If this fails, or a crash comes first, the next Open removes the file.
-	err := b.cfg.Disk.Remove(filepath.Join(b.cfg.Dir, b.entry.name()))
+	err := b.cfg.Disk.Remove(filepath.Join(b.cfg.Dir, b.entry.Name()))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		b.log.Warn("failed to remove merged block", "set", b.cfg.Set, "file", b.entry.name(), "err", err)
+		b.log.Warn("failed to remove merged block", "set", b.cfg.Set, "file", b.entry.Name(), "err", err)
 	}
 }
 
@@ -169,7 +170,7 @@ func (b *blockFile) appendUndeleted(g *gatherer, dst []part, chunks []chunk.Chun
 	if dst = appendAsParts(dst, chunks); len(gone) == 0 {
 		return dst, nil
 	}
-	return g.mask(dst, from, gone.After(b.entry.hi).Intervals())
+	return g.mask(dst, from, gone.After(b.entry.Hi).Intervals())
 }
 
 // appendExemplars appends the file's exemplars of a series in the same way.
@@ -182,7 +183,7 @@ func (b *blockFile) appendExemplars(dst []exemplarRow, ref uint32, gone tombston
 	for _, e := range list {
 		dst = append(dst, exemplarRow{t: e.T, bits: e.Bits, labels: e.Labels})
 	}
-	return append(dst[:from], undeletedExemplars(dst[from:], gone.After(b.entry.hi))...), nil
+	return append(dst[:from], undeletedExemplars(dst[from:], gone.After(b.entry.Hi))...), nil
 }
 
 func retainAll(files []*blockFile) {

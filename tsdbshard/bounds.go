@@ -1,11 +1,12 @@
 package tsdbshard
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // BoundsResult is the result of one bounds command.
@@ -26,24 +27,12 @@ type BoundsResult struct {
 
 // AppendBoundsCommand appends the command of a wire.KindBounds entry: uvarint version,
 // varint start, varint end (milliseconds, end exclusive). It does not encode b.State.
-func AppendBoundsCommand(dst []byte, b quorate.Bounds) []byte { return appendBounds(dst, b) }
-
-func appendBounds(dst []byte, b quorate.Bounds) []byte {
-	dst = binary.AppendUvarint(dst, uint64(b.Version))
-	dst = binary.AppendVarint(dst, b.Range.Start)
-	return binary.AppendVarint(dst, b.Range.End)
-}
-
-func (r *reader) bounds() quorate.Bounds {
-	b := quorate.Bounds{Version: quorate.BoundsVersion(r.Uvarint())}
-	b.Range = quorate.TimeRange{Start: r.Varint(), End: r.Varint()}
-	return b
-}
+func AppendBoundsCommand(dst []byte, b quorate.Bounds) []byte { return manifest.AppendBounds(dst, b) }
 
 func decodeBoundsCommand(command []byte) (quorate.Bounds, error) {
-	c := newReader(command)
-	b := c.bounds()
-	if err := c.finish("bounds command"); err != nil {
+	c := cursor.Cursor{B: command}
+	b := manifest.ReadBounds(&c)
+	if err := c.Finish(ErrDamaged, "bounds command"); err != nil {
 		return quorate.Bounds{}, err
 	}
 	if b.Version == 0 || b.Range.Start >= b.Range.End {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // delete applies a deletion from tenant 1.
@@ -334,10 +335,10 @@ func TestFilesStayFew(t *testing.T) {
 				taken := filesToMerge(files, src, 0)
 				sum := size(i)
 				for _, f := range taken {
-					sum += f.entry.samples
+					sum += f.entry.Samples
 				}
 				given, written = given+size(i), written+sum
-				files = append(files[:len(files)-len(taken)], &blockFile{entry: fileEntry{samples: sum}})
+				files = append(files[:len(files)-len(taken)], &blockFile{entry: manifest.File{Samples: sum}})
 				most = max(most, len(files))
 			}
 			log := math.Log2(flushes)
@@ -357,9 +358,9 @@ func TestDirectoriesOfDifferentBlocksDiffer(t *testing.T) {
 		r.write(oneFloat(1, 1.25+float64(i)))
 		r.flush()
 		e := r.shard.st.files[0].entry
-		says := fmt.Sprintf("block of %v, %d bytes", 1.25+float64(i), e.bytes)
-		require.Empty(t, seen[e.directory], says)
-		seen[e.directory] = says
+		says := fmt.Sprintf("block of %v, %d bytes", 1.25+float64(i), e.Bytes)
+		require.Empty(t, seen[e.Directory], says)
+		seen[e.Directory] = says
 	}
 }
 

@@ -128,7 +128,7 @@ func costOfLife(b *testing.B, definitions, entries []quorate.LogEntry) map[strin
 		took("flush-ns")
 	}
 	for _, f := range s.st.files {
-		cost["open-B"] += float64(f.entry.bytes)
+		cost["open-B"] += float64(f.entry.Bytes)
 	}
 	applyAll(b, s, []quorate.LogEntry{{Index: index + 1, Data: new(wire.Encoder).Append(nil, wire.KindSeal, AppendSealCommand(nil, &wire.Seal{}))}})
 	v := viewOf(b, s)

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/testing/faultfs"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // crashRig is a shard on a fault-injecting file system, with the manifest file that
@@ -192,11 +193,11 @@ func (c *crashRig) names(t *testing.T) []string {
 // directory with its manifest.
 func (c *crashRig) checkWhole(t *testing.T, want dump, says string) {
 	t.Helper()
-	m, err := decodeManifest(c.payload)
+	m, err := manifest.Decode(c.payload)
 	require.NoError(t, err)
 	files := []string{}
-	for i := range m.files {
-		files = append(files, m.files[i].name())
+	for i := range m.Files {
+		files = append(files, m.Files[i].Name())
 	}
 	onDisk := slices.DeleteFunc(c.names(t), func(name string) bool { return strings.HasPrefix(name, "sealed-") })
 	require.Equal(t, files, onDisk, says)

@@ -42,7 +42,7 @@ func (st *state) samples() int64 {
 		n += m.samples
 	}
 	for _, f := range st.files {
-		n += f.entry.samples
+		n += f.entry.Samples
 	}
 	return int64(n)
 }

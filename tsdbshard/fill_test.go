@@ -42,7 +42,7 @@ func TestTheFillCountsEachNameOnceAndSurvivesARestart(t *testing.T) {
 	want.Samples, want.DataBytes = 10, r.shard.st.live.size()
 	require.Equal(t, want, r.shard.Fill())
 	r.flush()
-	want.DataBytes = int64(r.shard.st.files[0].entry.bytes)
+	want.DataBytes = int64(r.shard.st.files[0].entry.Bytes)
 	require.Equal(t, want, r.shard.Fill())
 	r.reopen()
 	defer r.shard.Close()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 var errWrongIndex = errors.New("the manifest's index is not that of the frozen state")
@@ -26,7 +27,7 @@ type frozenState struct {
 	st         *state
 	generation uint64
 	applied    uint64
-	base       manifest // the manifest without files and tombstones
+	base       manifest.Manifest // the manifest without files and tombstones
 	src        deltaSource
 	// compact makes Persist rewrite all files, as the compaction request with this
 	// number asked.
@@ -58,7 +59,7 @@ func (s *Shard) Freeze() (quorate.Frozen, error) {
 	st.freezeLive()
 	f := &frozenState{
 		shard: s, st: st, generation: s.generation, applied: st.applied,
-		base: manifest{bounds: st.bounds, seal: st.seal, next: st.table.Next(), lastWrite: st.lastWrite},
+		base: manifest.Manifest{Bounds: st.bounds, Seal: st.seal, Next: st.table.Next(), LastWrite: st.lastWrite},
 		src: deltaSource{
 			set: s.cfg.Set, lo: st.manifestIndex, frozen: st.frozen, tombstones: st.tombstones,
 			firstRef: st.filesNext, catalog: st.table.Catalog(),
@@ -69,7 +70,7 @@ func (s *Shard) Freeze() (quorate.Frozen, error) {
 	for _, tn := range st.table.Tenants() {
 		f.src.tenants = append(f.src.tenants, tn.ID)
 		if tn.Info.MinTime <= tn.Info.MaxTime {
-			f.base.tenants = append(f.base.tenants, tenantRange{tenant: tn.ID, mint: tn.Info.MinTime, maxt: tn.Info.MaxTime})
+			f.base.Tenants = append(f.base.Tenants, manifest.TenantRange{Tenant: tn.ID, MinTime: tn.Info.MinTime, MaxTime: tn.Info.MaxTime})
 		}
 	}
 	f.src.check = f.checkVoid
@@ -122,7 +123,7 @@ func (f *frozenState) begin(index uint64) error {
 	if fresh && index <= f.src.lo {
 		return fmt.Errorf("%w: the last manifest has index %d", errWrongIndex, f.src.lo)
 	}
-	if m := f.shard.merge; m != nil && (m.compacts || files[m.to-1].entry.hi == index) {
+	if m := f.shard.merge; m != nil && (m.compacts || files[m.to-1].entry.Hi == index) {
 		f.compact = false // one is under way, or both blocks could get the same name; the request stands
 	}
 	f.compact = f.compact && len(afterRemote(files)) == len(files)
@@ -139,7 +140,7 @@ func (f *frozenState) begin(index uint64) error {
 	}
 	f.files = slices.Clip(files[:len(files)-len(f.src.files)])
 	if len(f.src.files) > 0 {
-		f.src.lo, f.src.firstRef = f.src.files[0].entry.lo, definedBefore(f.files)
+		f.src.lo, f.src.firstRef = f.src.files[0].entry.Lo, definedBefore(f.files)
 		retainAll(f.src.files)
 	}
 	return nil
@@ -147,7 +148,7 @@ func (f *frozenState) begin(index uint64) error {
 
 func definedBefore(files []*blockFile) (next uint32) {
 	for _, f := range files {
-		next += f.entry.series
+		next += f.entry.Series
 	}
 	return next
 }
@@ -188,12 +189,12 @@ func (f *frozenState) persist(ctx context.Context, index uint64) ([]byte, error)
 		f.files = append(f.files, f.file)
 	}
 	m := f.base
-	slices.SortFunc(m.tenants, func(a, b tenantRange) int { return cmp.Compare(a.tenant, b.tenant) })
-	m.tombstones = neededTombstones(f.src.tombstones, f.files, nil)
+	slices.SortFunc(m.Tenants, func(a, b manifest.TenantRange) int { return cmp.Compare(a.Tenant, b.Tenant) })
+	m.Tombstones = neededTombstones(f.src.tombstones, f.files, nil)
 	for _, b := range f.files {
-		m.files = append(m.files, b.entry)
+		m.Files = append(m.Files, b.entry)
 	}
-	return m.encode(f.shard.cfg.format()), nil
+	return m.Encode(f.shard.cfg.format()), nil
 }
 
 // writeBlock writes a block under a passing name, names it and opens it.
@@ -215,11 +216,11 @@ func (s *Shard) writeBlock(ctx context.Context, src *deltaSource, passing string
 	if err != nil {
 		return nil, err
 	}
-	entry := entryOf(src.lo, src.hi, summary, summary.Hash)
+	entry := manifest.FileOf(src.lo, src.hi, summary, summary.Hash)
 	s.names.Lock()
-	s.keepNames(map[string]bool{entry.name(): true}) // a Restore may have retired an earlier merge of the same blocks
+	s.keepNames(map[string]bool{entry.Name(): true}) // a Restore may have retired an earlier merge of the same blocks
 	s.names.Unlock()
-	if err := s.cfg.Disk.Rename(unnamed, filepath.Join(s.cfg.Dir, entry.name())); err != nil {
+	if err := s.cfg.Disk.Rename(unnamed, filepath.Join(s.cfg.Dir, entry.Name())); err != nil {
 		return nil, err
 	}
 	file, err := s.openBlockFile(&entry, src.firstRef)
@@ -228,10 +229,10 @@ func (s *Shard) writeBlock(ctx context.Context, src *deltaSource, passing string
 	}
 	took := time.Since(started)
 	s.metrics.flushSeconds.Observe(took.Seconds())
-	s.metrics.flushBytes.Add(float64(entry.bytes))
+	s.metrics.flushBytes.Add(float64(entry.Bytes))
 	s.metrics.mergedFiles.Add(float64(len(src.files)))
-	s.log.Info("block written", "set", s.cfg.Set, "file", entry.name(), "bytes", entry.bytes, "samples", entry.samples,
-		"series", entry.rows, "merged_files", len(src.files), "compacted", compact, "took", took)
+	s.log.Info("block written", "set", s.cfg.Set, "file", entry.Name(), "bytes", entry.Bytes, "samples", entry.Samples,
+		"series", entry.Rows, "merged_files", len(src.files), "compacted", compact, "took", took)
 	return file, nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // everything is a batch with a row of each kind.
@@ -119,8 +120,8 @@ func TestOpenSweepsOnlyBlocksThatTheManifestDoesNotName(t *testing.T) {
 	r := newRig(t, dir, openRange(0, 100))
 	r.write(everything(1))
 	r.flush()
-	named, other := deltaOf(t, dir, 1, 2), deltaFileName(3, 4, [32]byte{1})
-	for _, name := range []string{deltaFileName(2, 9, [32]byte{}), unnamedFileName, "2-9.qdelta", "notes.txt", "x.tmp"} {
+	named, other := deltaOf(t, dir, 1, 2), manifest.FileName(3, 4, [32]byte{1})
+	for _, name := range []string{manifest.FileName(2, 9, [32]byte{}), unnamedFileName, "2-9.qdelta", "notes.txt", "x.tmp"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("x"), 0o600))
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(dir, other), 0o700))
@@ -167,7 +168,7 @@ func TestEveryBitOfAManifestIsChecked(t *testing.T) {
 		for bit := range 8 {
 			bad := append([]byte(nil), r.payload...)
 			bad[i] ^= 1 << bit
-			_, err := decodeManifest(bad)
+			_, err := manifest.Decode(bad)
 			require.ErrorIs(t, err, ErrDamaged, "bit %d of byte %d", bit, i)
 		}
 	}

@@ -78,7 +78,7 @@ func (r *flushedRows) appendNext(parts []part, exemplars []exemplarRow, gone tom
 	for n := s.first; n != 0 && err == nil; n = r.records[n].next {
 		record, from := &r.records[n], len(parts)
 		if parts = appendCopiedParts(parts, r.data[record.at:]); len(gone) > 0 {
-			parts, err = r.g.mask(parts, from, gone.After(r.view.files[record.file].entry.hi).Intervals())
+			parts, err = r.g.mask(parts, from, gone.After(r.view.files[record.file].entry.Hi).Intervals())
 		}
 	}
 	return parts, append(exemplars, r.exemplars[s.from:s.to]...), err

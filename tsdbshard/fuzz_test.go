@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // FuzzApply applies entries with valid frames whose commands are arbitrary bytes, so
@@ -95,15 +96,15 @@ func FuzzManifest(f *testing.F) {
 	f.Add(r.payload)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		check := func(data []byte) {
-			m, err := decodeManifest(data)
+			m, err := manifest.Decode(data)
 			if err != nil {
 				require.True(t, errors.Is(err, ErrDamaged) || errors.Is(err, ErrFormat), "%v", err)
 				return
 			}
-			again, err := decodeManifest(m.encode(quorate.OldestFormat))
+			again, err := manifest.Decode(m.Encode(quorate.OldestFormat))
 			require.NoError(t, err)
 			require.Equal(t, m, again)
-			files, err := FilesOf(m.encode(quorate.OldestFormat))
+			files, err := FilesOf(m.Encode(quorate.OldestFormat))
 			require.NoError(t, err)
 			for _, f := range files {
 				require.True(t, f.Bytes > math.MaxInt64 || f.check() == nil, f.Name)
@@ -113,7 +114,7 @@ func FuzzManifest(f *testing.F) {
 		if len(data) >= 4 {
 			fixed := bytes.Clone(data)
 			body := fixed[:len(fixed)-4]
-			binary.LittleEndian.PutUint32(fixed[len(body):], crc32.Checksum(body, castagnoli))
+			binary.LittleEndian.PutUint32(fixed[len(body):], crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
 			check(fixed)
 		}
 	})

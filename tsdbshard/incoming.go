@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 const (
@@ -37,25 +38,25 @@ type FileInfo struct {
 // FilesOf returns the delta blocks that a manifest's payload lists, in log order. The
 // error wraps ErrDamaged or ErrFormat.
 func FilesOf(payload []byte) ([]FileInfo, error) {
-	m, err := decodeManifest(payload)
+	m, err := manifest.Decode(payload)
 	if err != nil {
 		return nil, err
 	}
-	files := make([]FileInfo, 0, len(m.files))
-	for i := range m.files {
-		files = append(files, m.files[i].info())
+	files := make([]FileInfo, 0, len(m.Files))
+	for i := range m.Files {
+		files = append(files, infoOf(&m.Files[i]))
 	}
 	return files, nil
 }
 
 // HasSeal reports whether the state in a manifest's payload is sealed.
 func HasSeal(payload []byte) (bool, error) {
-	m, err := decodeManifest(payload)
-	return err == nil && m.seal != nil, err
+	m, err := manifest.Decode(payload)
+	return err == nil && m.Seal != nil, err
 }
 
-func (e *fileEntry) info() FileInfo {
-	return FileInfo{Name: e.name(), Bytes: e.bytes, SHA256: e.sha256}
+func infoOf(e *manifest.File) FileInfo {
+	return FileInfo{Name: e.Name(), Bytes: e.Bytes, SHA256: e.SHA256}
 }
 
 // SealedFileInfo returns the name and content hash of a canonical block.
@@ -66,8 +67,8 @@ func SealedFileInfo(f wire.SealedFile) FileInfo {
 // check returns an error unless the name is that of a block with the hash. So a name
 // sent by another node cannot point outside the directory.
 func (f *FileInfo) check() error {
-	prefix := fmt.Sprintf("-%x%s", f.SHA256[:deltaNameHashBytes], deltaSuffix)
-	delta := isDeltaFileName(f.Name) && strings.HasSuffix(f.Name, prefix)
+	prefix := fmt.Sprintf("-%x%s", f.SHA256[:manifest.NameHashBytes], manifest.FileSuffix)
+	delta := manifest.IsFileName(f.Name) && strings.HasSuffix(f.Name, prefix)
 	if !delta && f.Name != SealedFileName(wire.SealedFile{Hash: f.SHA256}) || f.Bytes > math.MaxInt64 {
 		return fmt.Errorf("%w: %q of %d bytes is not the name of a block with hash %x", ErrDamaged, f.Name, f.Bytes, f.SHA256)
 	}
@@ -243,12 +244,12 @@ func AdoptFile(cfg Config, f FileInfo) error {
 // files that are already there from removal. With sweep it also removes all other
 // received files; it runs before files for another manifest can be on their way. The
 // load detects missing files.
-func (s *Shard) adopt(m *manifest, sweep bool) error {
+func (s *Shard) adopt(m *manifest.Manifest, sweep bool) error {
 	s.names.Lock()
 	defer s.names.Unlock()
-	named := make(map[string]bool, len(m.files))
-	for i := range m.files {
-		named[m.files[i].name()] = true
+	named := make(map[string]bool, len(m.Files))
+	for i := range m.Files {
+		named[m.Files[i].Name()] = true
 	}
 	s.keepNames(named)
 	disk := s.cfg.Disk
@@ -271,7 +272,7 @@ func (s *Shard) adopt(m *manifest, sweep bool) error {
 		return err
 	}
 	for _, e := range entries {
-		if !isDeltaFileName(strings.TrimSuffix(e.Name(), partSuffix)) {
+		if !manifest.IsFileName(strings.TrimSuffix(e.Name(), partSuffix)) {
 			continue
 		}
 		if err := disk.Remove(s.cfg.incoming(e.Name())); err != nil {
@@ -285,7 +286,7 @@ func (s *Shard) adopt(m *manifest, sweep bool) error {
 func (s *Shard) keepNames(named map[string]bool) {
 	s.mu.Lock()
 	for _, f := range s.retired {
-		if named[f.entry.name()] {
+		if named[f.entry.Name()] {
 			f.unretire()
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/testing/faultfs"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // send copies the files of a payload that a replica lacks from another's directory.
@@ -176,9 +177,9 @@ func TestBytesThatAreNotTheFilesAreThrownAway(t *testing.T) {
 
 func TestNamesThatLeadElsewhereAreRefused(t *testing.T) {
 	cfg := Config{Dir: t.TempDir(), Set: testSet}
-	good := deltaFileName(1, 2, [32]byte{5})
+	good := manifest.FileName(1, 2, [32]byte{5})
 	for _, name := range []string{
-		"", "..", "../x", "/etc/passwd", good + "/..", "../" + good, strings.ToUpper(good), deltaFileName(1, 2, [32]byte{6}),
+		"", "..", "../x", "/etc/passwd", good + "/..", "../" + good, strings.ToUpper(good), manifest.FileName(1, 2, [32]byte{6}),
 		"sealed-" + strings.Repeat("0", 64) + ".qblock", good + partSuffix, unnamedFileName, "+1-2-0500000000000000.qdelta",
 	} {
 		_, err := ReceiveFile(cfg, FileInfo{Name: name, Bytes: 1, SHA256: [32]byte{5}})
@@ -194,7 +195,7 @@ func TestOpenRemovesWhatWasReceivedForAnotherManifest(t *testing.T) {
 	r.write(everything(1))
 	r.flush()
 	named := deltaOf(t, r.dir, 1, 2)
-	other := deltaFileName(7, 8, [32]byte{7})
+	other := manifest.FileName(7, 8, [32]byte{7})
 	sealed := SealedFileName(wire.SealedFile{Hash: [32]byte{1}})
 	require.NoError(t, os.Mkdir(filepath.Join(r.dir, incomingDir), 0o700))
 	for _, name := range []string{named, other, other + partSuffix, sealed, sealed + partSuffix, "notes.txt"} {

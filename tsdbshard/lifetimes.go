@@ -149,7 +149,7 @@ func (l *loadedLifetimes) stripeFrom(i int) (all selection.Span, end int) {
 func (r *indexReader) loadedFiles() (files []*blockFile) {
 	v := r.tv.view
 	for _, f := range v.files {
-		if f.entry.lo >= v.st.loadedIndex || f.entry.mint > r.tv.maxt || f.entry.maxt < r.tv.mint {
+		if f.entry.Lo >= v.st.loadedIndex || f.entry.MinTime > r.tv.maxt || f.entry.MaxTime < r.tv.mint {
 			continue
 		}
 		files = append(files, f)

@@ -9,22 +9,30 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
+
+// GenesisPayload returns the payload of a shard's first manifest: the given bounds,
+// state open, no series and no files.
+func GenesisPayload(b quorate.Bounds) []byte {
+	b.State = quorate.SetOpen
+	return (&manifest.Manifest{Bounds: b}).Encode(quorate.OldestFormat) // each member must make the same bytes
+}
 
 // loadState builds the state that a manifest's payload describes. It reads the files'
 // definitions, newest samples and metadata, but no samples.
 func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ *state, err error) {
-	m, err := decodeManifest(payload)
+	m, err := manifest.Decode(payload)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.checkIndex(index); err != nil {
+	if err := m.CheckIndex(index); err != nil {
 		return nil, err
 	}
 	st := &state{
-		bounds: m.bounds, seal: m.seal, applied: index, loadedIndex: index, manifestIndex: index,
-		lastWrite: m.lastWrite, changes: newChanges(m.bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.tombstones,
+		bounds: m.Bounds, seal: m.Seal, applied: index, loadedIndex: index, manifestIndex: index,
+		lastWrite: m.LastWrite, changes: newChanges(m.Bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.Tombstones,
 	}
 	defer func() {
 		if err != nil {
@@ -33,11 +41,11 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	}()
 	before := uint64(0)
 	var hashes []uint32 // by ref
-	for i := range m.files {
+	for i := range m.Files {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		e := &m.files[i]
+		e := &m.Files[i]
 		f, err := s.openBlockFile(e, st.table.Next())
 		if err != nil {
 			return nil, err
@@ -45,10 +53,10 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 		st.files = append(st.files, f)
 		// A delete before the end of this file clears the newest samples that older
 		// files recorded. Those in this file were written after the delete was applied.
-		for _, t := range m.tombstones.After(before).Until(e.hi) {
+		for _, t := range m.Tombstones.After(before).Until(e.Hi) {
 			forgetNewest(st.table, t.Series.Below(st.table.Next()))
 		}
-		before = e.hi
+		before = e.Hi
 		if hashes, err = st.table.Load(hashes, f.delta); err == nil {
 			err = st.loadFile(f)
 		}
@@ -59,20 +67,20 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	if err := st.table.IndexLoaded(hashes); err != nil {
 		return nil, fmt.Errorf("blocks in %s: %w", s.cfg.Dir, err)
 	}
-	for _, t := range m.tombstones.After(before) {
+	for _, t := range m.Tombstones.After(before) {
 		forgetNewest(st.table, t.Series.Below(st.table.Next()))
 	}
-	if st.table.Next() != m.next {
-		return nil, fmt.Errorf("shard manifest: %w: next ref %d, the files define %d", ErrDamaged, m.next, st.table.Next())
+	if st.table.Next() != m.Next {
+		return nil, fmt.Errorf("shard manifest: %w: next ref %d, the files define %d", ErrDamaged, m.Next, st.table.Next())
 	}
-	for _, r := range m.tenants {
-		tn := st.table.FindTenant(r.tenant)
+	for _, r := range m.Tenants {
+		tn := st.table.FindTenant(r.Tenant)
 		if tn == nil {
-			return nil, fmt.Errorf("shard manifest: %w: tenant %v has samples but no series", ErrDamaged, r.tenant)
+			return nil, fmt.Errorf("shard manifest: %w: tenant %v has samples but no series", ErrDamaged, r.Tenant)
 		}
-		tn.Info.Add(r.mint, r.maxt)
+		tn.Info.Add(r.MinTime, r.MaxTime)
 	}
-	st.filesNext = m.next
+	st.filesNext = m.Next
 	st.noteForgotten() // the files do not record earlier deletes
 	return st, nil
 }
@@ -110,7 +118,7 @@ func (s *Shard) sweep(keep func(name string) bool) ([]string, error) {
 	var removed []string
 	for _, e := range entries {
 		name := e.Name()
-		if e.Type()&fs.ModeType != 0 || !isDeltaFileName(name) && !isPassingFileName(name) || keep(name) {
+		if e.Type()&fs.ModeType != 0 || !manifest.IsFileName(name) && !isPassingFileName(name) || keep(name) {
 			continue
 		}
 		if err := s.cfg.Disk.Remove(filepath.Join(s.cfg.Dir, name)); err != nil {

@@ -22,7 +22,7 @@ type longMerge struct {
 func planMerge(files []*blockFile) *longMerge {
 	first := len(files) - len(afterRemote(files))
 	for last := len(files) - 1; last > first; last-- {
-		if n := len(smallerFiles(files[first:last], files[last].entry.weight(), anyWeight)); n > 0 {
+		if n := len(smallerFiles(files[first:last], fileWeight(&files[last].entry), anyWeight)); n > 0 {
 			return &longMerge{from: last - n, to: last + 1}
 		}
 	}
@@ -72,7 +72,7 @@ func (s *Shard) beginMerge() (*longMerge, *deltaSource) {
 	files := st.files[m.from:m.to]
 	retainAll(files)
 	src := &deltaSource{
-		set: s.cfg.Set, lo: files[0].entry.lo, hi: files[len(files)-1].entry.hi, files: files,
+		set: s.cfg.Set, lo: files[0].entry.Lo, hi: files[len(files)-1].entry.Hi, files: files,
 		firstRef: definedBefore(st.files[:m.from]), catalog: st.table.Catalog(),
 	}
 	src.catalog.CutAt(definedBefore(st.files[:m.to]))

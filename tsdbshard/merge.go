@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
@@ -44,9 +45,9 @@ func tooManyTombstones(l tombstone.List) bool {
 	return len(l) > maxTombstones || l.Bytes() > maxTombstoneBytes
 }
 
-// weight is the size by which files are compared. Bytes are unsuitable, because data in
+// fileWeight is the size by which files are compared. Bytes are unsuitable, because data in
 // memory has another size than in a file.
-func (e *fileEntry) weight() uint64 { return e.samples + definitionWeight*uint64(e.series) }
+func fileWeight(e *manifest.File) uint64 { return e.Samples + definitionWeight*uint64(e.Series) }
 
 // filesToMerge returns the files at the end of the list that the next block replaces. extra is
 // Config.FlushMerges.
@@ -72,7 +73,7 @@ func (src *deltaSource) weights(extra uint64) (own, most uint64) {
 
 func weightOf(files []*blockFile) (weight uint64) {
 	for _, f := range files {
-		weight += f.entry.weight()
+		weight += fileWeight(&f.entry)
 	}
 	return weight
 }
@@ -81,7 +82,7 @@ func weightOf(files []*blockFile) (weight uint64) {
 // long as the result weighs no more than most.
 func smallerFiles(files []*blockFile, weight, most uint64) []*blockFile {
 	for i, f := range slices.Backward(files) {
-		w := f.entry.weight()
+		w := fileWeight(&f.entry)
 		if w > mergeFactor*weight || weight+w > most {
 			return files[i+1:]
 		}
@@ -198,7 +199,7 @@ func (m *deltaMerger) definitions(ctx context.Context) error {
 	end := m.src.firstRef
 	for _, f := range m.src.files {
 		next, err := m.w.CopyDefinitions(f.delta, m.tenantOf, func() error { return m.goOn(ctx) })
-		if end += f.entry.series; err == nil {
+		if end += f.entry.Series; err == nil {
 			err = m.define(ctx, next, end)
 		}
 		if err != nil {
@@ -257,7 +258,7 @@ func (m *deltaMerger) row(ref uint32) error {
 		if !r.more || r.Ref() != ref {
 			continue
 		}
-		if n := r.Newest(); n.Kind != 0 && len(gone.After(r.file.entry.hi)) == 0 {
+		if n := r.Newest(); n.Kind != 0 && len(gone.After(r.file.entry.Hi)) == 0 {
 			newest = seriestable.Newest{Time: n.Time, Bits: n.Bits, Start: n.Start, Kind: seriestable.Kind(n.Kind)}
 		}
 		if m.parts, err = r.take(m.g, m.parts, gone); err != nil {

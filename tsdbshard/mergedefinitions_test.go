@@ -29,7 +29,7 @@ func TestAMergeCopiesSoundDefinitionsAndWritesDamagedOnesAgain(t *testing.T) {
 		write(3, 400)
 		want := r.dumpNow(1, 2, 3)
 		if damaged {
-			path := filepath.Join(r.dir, r.shard.st.files[0].entry.name())
+			path := filepath.Join(r.dir, r.shard.st.files[0].entry.Name())
 			file, err := os.ReadFile(path)
 			require.NoError(t, err)
 			file[60]++ // in the first page after the header

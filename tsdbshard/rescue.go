@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // Survey describes a replica's samples without loading them.
@@ -21,7 +22,7 @@ type Survey struct {
 	// Damage describes the first block that is missing or damaged, or is nil.
 	Damage error
 
-	manifest *manifest
+	manifest *manifest.Manifest
 	// guessed means that the manifest is lost and was derived from the blocks.
 	guessed bool
 	damaged map[string]bool // by the names of blocks
@@ -39,27 +40,27 @@ func SurveyBlocks(ctx context.Context, cfg Config, payload []byte, index uint64)
 	if s.guessed {
 		s.manifest = guessManifest(&cfg, func(unread error) { err = errors.Join(err, unlessDamage(unread)) })
 	} else {
-		s.manifest, err = decodeManifest(payload)
+		s.manifest, err = manifest.Decode(payload)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("survey set %v: %w", cfg.Set, err)
 	}
-	if s.manifest.seal != nil {
-		s.Seal = s.manifest.seal.Index
+	if s.manifest.Seal != nil {
+		s.Seal = s.manifest.Seal.Index
 	}
-	for _, e := range s.manifest.files {
-		if s.Index = max(s.Index, e.hi); e.mint <= e.maxt {
-			s.Newest = max(s.Newest, e.maxt)
+	for _, e := range s.manifest.Files {
+		if s.Index = max(s.Index, e.Hi); e.MinTime <= e.MaxTime {
+			s.Newest = max(s.Newest, e.MaxTime)
 		}
 		if s.guessed { // its hash is unknown
-			s.damaged[e.name()] = true
+			s.damaged[e.Name()] = true
 			continue
 		}
-		err := Scrub(ctx, cfg, e.info(), nil)
+		err := Scrub(ctx, cfg, infoOf(&e), nil)
 		if unlessDamage(err) != nil {
 			return nil, err
 		}
-		if s.damaged[e.name()] = err != nil; s.Damage == nil {
+		if s.damaged[e.Name()] = err != nil; s.Damage == nil {
 			s.Damage = err
 		}
 	}
@@ -114,9 +115,9 @@ func NewRescue(ctx context.Context, s *Survey, to Config, times quorate.TimeRang
 		return nil, fmt.Errorf("copy the blocks of set %v: %w", to.Set, err)
 	}
 	if s.guessed {
-		m.bounds.Range = times
+		m.Bounds.Range = times
 	}
-	if err := shard.Open(ctx, m.encode(to.format()), s.Index); err != nil {
+	if err := shard.Open(ctx, m.Encode(to.format()), s.Index); err != nil {
 		return nil, err
 	}
 	return &Rescue{replayer{shard: shard, refs: c.refs, afterLoss: len(c.refs.lost) > 0, guessed: s.guessed}}, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
@@ -31,38 +32,38 @@ type blockCopier struct {
 }
 
 // copyAll returns the manifest of the copies.
-func (c *blockCopier) copyAll(ctx context.Context) (*manifest, error) {
+func (c *blockCopier) copyAll(ctx context.Context) (*manifest.Manifest, error) {
 	old := c.survey.manifest
-	m := &manifest{bounds: old.bounds, seal: old.seal, lastWrite: old.lastWrite}
+	m := &manifest.Manifest{Bounds: old.Bounds, Seal: old.Seal, LastWrite: old.LastWrite}
 	c.tenants = make(map[quorate.TenantID]bool)
-	for _, e := range old.files {
+	for _, e := range old.Files {
 		copied, err := c.copyBlock(ctx, e)
 		if err != nil {
-			return nil, fmt.Errorf("block %s: %w", e.name(), err)
+			return nil, fmt.Errorf("block %s: %w", e.Name(), err)
 		}
 		if copied != nil {
-			m.files, m.next = append(m.files, *copied), m.next+copied.series
+			m.Files, m.Next = append(m.Files, *copied), m.Next+copied.Series
 		}
 	}
-	c.refs.skipTo(old.next)
-	m.tenants = slices.DeleteFunc(slices.Clone(old.tenants), func(r tenantRange) bool { return !c.tenants[r.tenant] })
+	c.refs.skipTo(old.Next)
+	m.Tenants = slices.DeleteFunc(slices.Clone(old.Tenants), func(r manifest.TenantRange) bool { return !c.tenants[r.Tenant] })
 	if c.survey.guessed {
-		m.tenants = c.guessRanges(m.files)
+		m.Tenants = c.guessRanges(m.Files)
 	}
-	if len(m.files) > 0 {
-		m.tombstones = c.tombstones(old.tombstones.After(m.files[0].hi))
+	if len(m.Files) > 0 {
+		m.Tombstones = c.tombstones(old.Tombstones.After(m.Files[0].Hi))
 	}
 	return m, c.to.Disk.SyncDir(c.to.Dir)
 }
 
 // copyBlock returns the entry of a block's copy, or nil if nothing of it can be read.
-func (c *blockCopier) copyBlock(ctx context.Context, e fileEntry) (_ *fileEntry, err error) {
+func (c *blockCopier) copyBlock(ctx context.Context, e manifest.File) (_ *manifest.File, err error) {
 	from := &c.survey.from
 	id, err := identifyDelta(from, &e)
 	if err != nil {
 		return nil, unlessDamage(err) // the survey has reported the damage
 	}
-	f, err := from.open(filepath.Join(from.Dir, e.name()))
+	f, err := from.open(filepath.Join(from.Dir, e.Name()))
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +73,8 @@ func (c *blockCopier) copyBlock(ctx context.Context, e fileEntry) (_ *fileEntry,
 	}
 	defer func() { err = errors.Join(err, delta.Release()) }()
 	c.refs.skipTo(id.Delta.FirstRef)
-	whole := !c.survey.damaged[e.name()] && len(c.refs.lost) == 0
-	if whole && os.Link(filepath.Join(from.Dir, e.name()), filepath.Join(c.to.Dir, e.name())) == nil {
+	whole := !c.survey.damaged[e.Name()] && len(c.refs.lost) == 0
+	if whole && os.Link(filepath.Join(from.Dir, e.Name()), filepath.Join(c.to.Dir, e.Name())) == nil {
 		return &e, c.define(delta, func(quorate.TenantID, []byte) error { return nil })
 	}
 	firstRef, _ := c.refs.of(c.refs.end)
@@ -81,7 +82,7 @@ func (c *blockCopier) copyBlock(ctx context.Context, e fileEntry) (_ *fileEntry,
 	var summary block.Summary
 	err = c.to.Disk.Write(unnamed, func(file io.Writer) (err error) {
 		buffered := bufio.NewWriterSize(file, writeBufferBytes)
-		w := block.NewDeltaWriter(buffered, block.DeltaHeader{Set: c.to.Set, Lo: e.lo, Hi: e.hi, FirstRef: firstRef})
+		w := block.NewDeltaWriter(buffered, block.DeltaHeader{Set: c.to.Set, Lo: e.Lo, Hi: e.Hi, FirstRef: firstRef})
 		if err := c.rewrite(ctx, delta, w); err != nil {
 			return err
 		}
@@ -93,8 +94,8 @@ func (c *blockCopier) copyBlock(ctx context.Context, e fileEntry) (_ *fileEntry,
 	if err != nil {
 		return nil, err
 	}
-	copied := entryOf(e.lo, e.hi, summary, summary.Hash)
-	return &copied, c.to.Disk.Rename(unnamed, filepath.Join(c.to.Dir, copied.name()))
+	copied := manifest.FileOf(e.Lo, e.Hi, summary, summary.Hash)
+	return &copied, c.to.Disk.Rename(unnamed, filepath.Join(c.to.Dir, copied.Name()))
 }
 
 // define notes the series of a block whose definitions can be read, and passes them on.
@@ -192,19 +193,19 @@ func (c *blockCopier) tombstones(old tombstone.List) (list tombstone.List) {
 }
 
 // guessRanges gives each tenant the time range of all samples.
-func (c *blockCopier) guessRanges(files []fileEntry) (ranges []tenantRange) {
+func (c *blockCopier) guessRanges(files []manifest.File) (ranges []manifest.TenantRange) {
 	mint, maxt := int64(math.MaxInt64), int64(math.MinInt64)
 	for _, e := range files {
-		if e.mint <= e.maxt {
-			mint, maxt = min(mint, e.mint), max(maxt, e.maxt)
+		if e.MinTime <= e.MaxTime {
+			mint, maxt = min(mint, e.MinTime), max(maxt, e.MaxTime)
 		}
 	}
 	if mint > maxt {
 		return nil
 	}
 	for tenant := range c.tenants {
-		ranges = append(ranges, tenantRange{tenant: tenant, mint: mint, maxt: maxt})
+		ranges = append(ranges, manifest.TenantRange{Tenant: tenant, MinTime: mint, MaxTime: maxt})
 	}
-	slices.SortFunc(ranges, func(a, b tenantRange) int { return cmp.Compare(a.tenant, b.tenant) })
+	slices.SortFunc(ranges, func(a, b manifest.TenantRange) int { return cmp.Compare(a.Tenant, b.Tenant) })
 	return ranges
 }

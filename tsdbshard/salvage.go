@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
@@ -45,28 +46,28 @@ func NewSalvage(cfg Config, lost func(error)) (*Salvage, error) {
 // the log continues them. Without a payload that can be read, it loads the blocks that are
 // in the directory. The error is the context's.
 func (s *Salvage) Load(ctx context.Context, payload []byte, index uint64) (after uint64, err error) {
-	m, err := decodeManifest(payload)
+	m, err := manifest.Decode(payload)
 	if s.guessed = err != nil; s.guessed {
 		if payload != nil {
 			s.lost(err)
 		}
 		m, index = guessManifest(&s.shard.cfg, s.lost), 1
-		if n := len(m.files); n > 0 {
-			index = m.files[n-1].hi
+		if n := len(m.Files); n > 0 {
+			index = m.Files[n-1].Hi
 		}
 	}
 	st := &state{
-		bounds: m.bounds, seal: m.seal, applied: index, loadedIndex: index, manifestIndex: index,
-		changes: newChanges(m.bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.tombstones,
+		bounds: m.Bounds, seal: m.Seal, applied: index, loadedIndex: index, manifestIndex: index,
+		changes: newChanges(m.Bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.Tombstones,
 	}
 	s.shard.st, s.shard.broken = st, nil
-	for i := range m.files {
+	for i := range m.Files {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
-		s.loadFile(&m.files[i])
+		s.loadFile(&m.Files[i])
 	}
-	if err := s.skipTo(m.next); err != nil {
+	if err := s.skipTo(m.Next); err != nil {
 		s.lost(err)
 	}
 	s.refs.end, s.afterLoss = st.table.Next(), st.table.FindTenant(nobody) != nil
@@ -75,7 +76,7 @@ func (s *Salvage) Load(ctx context.Context, payload []byte, index uint64) (after
 
 // loadFile adds a block with its definitions and metadata. It leaves out the newest samples:
 // they only let Apply refuse what a read drops as well.
-func (s *Salvage) loadFile(e *fileEntry) {
+func (s *Salvage) loadFile(e *manifest.File) {
 	st := s.shard.st
 	var f *blockFile
 	id, err := identifyDelta(&s.shard.cfg, e)
@@ -87,7 +88,7 @@ func (s *Salvage) loadFile(e *fileEntry) {
 		return
 	}
 	st.files = append(st.files, f)
-	s.span = s.span.Join(TimeSpan{Min: f.entry.mint, Max: f.entry.maxt})
+	s.span = s.span.Join(TimeSpan{Min: f.entry.MinTime, Max: f.entry.MaxTime})
 	f.delta.SalvageDefinitions(func(ref uint32, id quorate.TenantID, canonical []byte) error {
 		if err := errors.Join(wire.CheckLabels(canonical), s.skipTo(ref)); err != nil {
 			return err

@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // SealInfo describes the seal of a shard.
@@ -32,7 +33,7 @@ func (s *Shard) applySeals(index uint64, commands [][]byte) ([]any, error) {
 	defer s.mu.Unlock()
 	results := make([]any, len(commands))
 	for k := range seals {
-		s.st.setSeal(SealInfo{Index: index, Seal: seals[k]})
+		s.st.setSeal(manifest.Seal{Index: index, Seal: seals[k]})
 		results[k] = &SealResult{Index: s.st.seal.Index}
 	}
 	s.st.advance(index)
@@ -40,7 +41,7 @@ func (s *Shard) applySeals(index uint64, commands [][]byte) ([]any, error) {
 }
 
 // setSeal seals the set unless it is already sealed (PROTOCOL 14).
-func (st *state) setSeal(info SealInfo) {
+func (st *state) setSeal(info manifest.Seal) {
 	if st.seal != nil {
 		return
 	}
@@ -56,5 +57,5 @@ func (s *Shard) Sealed() (SealInfo, bool) {
 	if s.st == nil || s.st.seal == nil {
 		return SealInfo{}, false
 	}
-	return *s.st.seal, true
+	return SealInfo(*s.st.seal), true
 }

@@ -187,7 +187,7 @@ func TestVerifyReadsAllOfAReplica(t *testing.T) {
 	require.Positive(t, report.Bytes)
 	report.Bytes = 0
 	require.Equal(t, VerifyReport{Files: 2, Series: 3, Samples: 303, Tombstones: 1}, report)
-	require.NoError(t, os.Remove(filepath.Join(r.dir, r.shard.st.files[1].entry.name())))
+	require.NoError(t, os.Remove(filepath.Join(r.dir, r.shard.st.files[1].entry.Name())))
 	_, err = Verify(t.Context(), Config{Dir: r.dir, Set: testSet}, r.payload, r.manifest)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
@@ -127,7 +128,7 @@ func (s *Shard) load(ctx context.Context, payload []byte, index uint64, first bo
 	s.persisting.Lock()
 	defer s.persisting.Unlock()
 	s.stopMerge()
-	if m, err := decodeManifest(payload); err == nil { // loadState reports the error otherwise
+	if m, err := manifest.Decode(payload); err == nil { // loadState reports the error otherwise
 		if err := s.adopt(m, first); err != nil {
 			return fmt.Errorf("load shard of set %v: %w", s.cfg.Set, err)
 		}
@@ -175,14 +176,14 @@ func (s *Shard) clean(next *state) (swept []string, err error) {
 	}
 	named := make(map[string]bool)
 	for _, f := range next.files {
-		named[f.entry.name()] = true
+		named[f.entry.Name()] = true
 	}
 	s.mu.Lock()
 	s.retired = slices.DeleteFunc(append(s.retired, s.filesLocked()...), (*blockFile).gone)
 	read := make(map[string]bool)
 	for _, f := range s.retired {
-		read[f.entry.name()] = true
-		if named[f.entry.name()] {
+		read[f.entry.Name()] = true
+		if named[f.entry.Name()] {
 			f.unretire()
 		} else {
 			f.retire()
@@ -286,7 +287,7 @@ func (s *Shard) Samples() (n uint64) {
 		n += c.samples
 	}
 	for _, f := range s.st.files {
-		n += f.entry.samples
+		n += f.entry.Samples
 	}
 	return n
 }

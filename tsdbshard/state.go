@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
@@ -17,8 +18,8 @@ import (
 // read it (see View).
 type state struct {
 	bounds  quorate.Bounds
-	seal    *SealInfo // nil while the set is open
-	applied uint64    // index of the last entry applied
+	seal    *manifest.Seal // nil while the set is open
+	applied uint64         // index of the last entry applied
 	// lastWrite is the index of the last entry that stored a sample or an exemplar.
 	lastWrite uint64
 	// loadedIndex is the index of the manifest from which the state was loaded. Entries
@@ -109,7 +110,7 @@ func (st *state) makeRoom() {
 func neededTombstones(l tombstone.List, files []*blockFile, frozen []frozenCache) tombstone.List {
 	switch {
 	case len(files) > 0:
-		return l.After(files[0].entry.hi)
+		return l.After(files[0].entry.Hi)
 	case len(frozen) > 0:
 		return l.After(frozen[0].hi)
 	}
@@ -186,7 +187,7 @@ func (st *state) fileBytes() int64 { return bytesOf(st.files) }
 
 func bytesOf(files []*blockFile) (n int64) {
 	for _, f := range files {
-		n += int64(f.entry.bytes)
+		n += int64(f.entry.Bytes)
 	}
 	return n
 }

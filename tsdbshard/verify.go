@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // VerifyReport summarizes what Verify read.
@@ -29,18 +30,18 @@ type VerifyReport struct {
 // wraps ErrDamaged, ErrFormat or fs.ErrNotExist.
 func Verify(ctx context.Context, cfg Config, payload []byte, index uint64) (VerifyReport, error) {
 	var report VerifyReport
-	m, err := decodeManifest(payload)
+	m, err := manifest.Decode(payload)
 	if err != nil {
 		return report, err
 	}
-	for i := range m.files {
-		e := &m.files[i]
-		path := filepath.Join(cfg.Dir, e.name())
+	for i := range m.Files {
+		e := &m.Files[i]
+		path := filepath.Join(cfg.Dir, e.Name())
 		found, err := verifyFile(ctx, cfg, path)
 		if err != nil {
 			return report, fmt.Errorf("block %s: %w", path, err)
 		}
-		if got := entryOf(e.lo, e.hi, found, found.Hash); got != *e {
+		if got := manifest.FileOf(e.Lo, e.Hi, found, found.Hash); got != *e {
 			return report, fmt.Errorf("block %s: %w: the manifest says %+v, the file is %+v", path, ErrDamaged, *e, got)
 		}
 		report.Files++
@@ -48,7 +49,7 @@ func Verify(ctx context.Context, cfg Config, payload []byte, index uint64) (Veri
 		report.Series += uint64(found.Series)
 		report.Samples += found.Samples
 	}
-	report.Tombstones, report.Sealed = len(m.tombstones), m.seal != nil
+	report.Tombstones, report.Sealed = len(m.Tombstones), m.Seal != nil
 	s, err := New(cfg)
 	if err != nil {
 		return report, err
