@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/summary"
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/chunk"
+	"github.com/quorate/quorate/tsdbshard/internal/seek"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
@@ -97,7 +98,7 @@ var (
 // and uses each for a moment.
 type scanSpace struct {
 	columns   columnReader
-	states    stateReader
+	states    seek.Reader
 	summaries block.SummaryReader
 	page      block.PageBuffer
 	chunks    []chunk.Chunk
@@ -117,7 +118,7 @@ var spareScanSpace = sync.Pool{New: func() any { return new(scanSpace) }}
 // begin begins a scan of some series.
 func (s *sealedScanner) begin(refs []uint32) *scanSpace {
 	space := spareScanSpace.Get().(*scanSpace)
-	space.states.forget()
+	space.states.Reset()
 	columns := &space.columns
 	columns.setRange(s.plan)
 	columns.columns.Run = s.run + 1
@@ -156,7 +157,7 @@ func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value f
 		if space.chunks, err = s.AppendChunks(space.chunks[:0], ref); err != nil {
 			return err
 		}
-		if gone := s.gone.Of(ref).Intervals(); len(gone) > 0 || floatRows(space.chunks) == 0 {
+		if gone := s.gone.Of(ref).Intervals(); len(gone) > 0 || seek.FloatRows(space.chunks) == 0 {
 			if err := space.decodeNewest(ref, gone, visit, histograms); err != nil {
 				return err
 			}
@@ -165,13 +166,12 @@ func (s *sealedScanner) ScanNewest(refs []uint32, visit func(ref uint32, value f
 		last := &space.chunks[len(space.chunks)-1]
 		if last.Rows != previous.Rows || !bytes.Equal(last.Times, previous.Times) {
 			previous = *last
-			borders := borderFinder{seeker: &space.states.seeker, chunk: last}
-			if after, at, _ = borders.find(maxt); borders.damaged {
-				return errDamagedTimes
+			if after, at, err = space.states.RowAfter(last, maxt); err != nil {
+				return err
 			}
 		}
-		if space.states.open = nil; at >= mint {
-			value, err := space.states.value(last, after-1)
+		if at >= mint {
+			value, err := space.states.ValueAt(last, after-1)
 			if err != nil {
 				return err
 			}
@@ -212,7 +212,7 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 		switch {
 		case len(space.chunks) == 0:
 			continue
-		case to != nil && len(gone) == 0 && seeks(space.chunks, in, s.plan.Long):
+		case to != nil && len(gone) == 0 && seek.IsFaster(space.chunks, in, s.plan.Long):
 			if summarized && len(in) >= manySlices {
 				day, err = space.summaries.Day(ref)
 			}
@@ -235,7 +235,7 @@ func (s *sealedScanner) Seek(refs []uint32, in []kernel.Slice, to *kernel.Timeli
 // seek adds the chunks of a series to a timeline. day is nil if it has no summaries.
 func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) (err error) {
 	if day == nil {
-		return space.states.read(space.chunks, nil, in, to)
+		return space.states.Read(space.chunks, nil, in, to)
 	}
 	if to.NeedsStarts() && day.Starts.Kind == summary.UnknownStarts {
 		day.SetOneStart(&space.chunks[0])
@@ -244,7 +244,7 @@ func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in 
 	deltas := to.TakesDeltas(day) && !day.Markers
 	switch skipped, all := s.Position(); {
 	case to.EndsSuffice(day):
-		return space.states.readEnds(space.chunks, day, in, to)
+		return space.states.ReadEnds(space.chunks, day, in, to)
 	case (to.TakesSummaries() || deltas && to.SumsDeltas()) && len(in) < len(space.chunks): // or else most chunks are cut
 		if each, err = space.summaries.Chunks(ref, all); err != nil {
 			return err
@@ -254,9 +254,9 @@ func (s *sealedScanner) seek(space *scanSpace, ref uint32, day *summary.Day, in 
 		}
 	}
 	if deltas {
-		return space.states.readDeltas(space.chunks, day, each, in, to)
+		return space.states.ReadDeltas(space.chunks, day, each, in, to)
 	}
-	return space.states.read(space.chunks, each, in, to)
+	return space.states.Read(space.chunks, each, in, to)
 }
 
 // AppendBounded appends the chunks of a series that has a summary and lies in a slice.

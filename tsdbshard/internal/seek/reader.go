@@ -1,4 +1,4 @@
-package tsdbshard
+package seek
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
-// stateReader finds the states of series in their chunks. Most functions need only the samples at
+// Reader finds the states of series in their chunks. Most functions need only the samples at
 // the ends of slices, so it seeks those and decodes few chunks. It is for one goroutine.
-type stateReader struct {
+type Reader struct {
 	seeker  chunk.Seeker
 	decoder chunk.ColumnDecoder
 	values  []float64
@@ -30,7 +30,7 @@ type stateReader struct {
 }
 
 // layout says how slices cut the chunks of a series. The series of one scrape share it. It has
-// ranges of stateReader.pieces and stateReader.shapes.
+// ranges of Reader.pieces and Reader.shapes.
 type layout struct{ firstPiece, endPiece, firstShape, endShape int32 }
 
 // piece is the rows of one chunk in one slice, end exclusive.
@@ -50,14 +50,14 @@ const (
 	mostPieces = 1 << 16
 )
 
-// seeks reports whether the states of a series are best found by seeking.
-func seeks(chunks []chunk.Chunk, in []kernel.Slice, long bool) bool {
-	rows := floatRows(chunks)
+// IsFaster reports whether the states of a series are best found by seeking.
+func IsFaster(chunks []chunk.Chunk, in []kernel.Slice, long bool) bool {
+	rows := FloatRows(chunks)
 	return rows > 0 && rows >= samplesPerSlice*len(in) && (long || rows >= minSeekRows)
 }
 
-// floatRows returns the number of samples, or 0 unless all are floats.
-func floatRows(chunks []chunk.Chunk) (rows int) {
+// FloatRows returns the number of samples, or 0 unless all are floats.
+func FloatRows(chunks []chunk.Chunk) (rows int) {
 	for i := range chunks {
 		if chunks[i].Kind != chunk.Floats {
 			return 0
@@ -69,16 +69,16 @@ func floatRows(chunks []chunk.Chunk) (rows int) {
 
 var errDamagedTimes = fmt.Errorf("%w: column of timestamps", chunk.ErrDamaged)
 
-// forget must be called when the slices change.
-func (r *stateReader) forget() {
+// Reset must be called when the slices change.
+func (r *Reader) Reset() {
 	clear(r.layouts)
 	clear(r.shapes)
 	r.pieces, r.shapes = r.pieces[:0], r.shapes[:0]
 }
 
-// read adds the samples of chunks that lie in slices to a timeline. each is nil, or has the
+// Read adds the samples of chunks that lie in slices to a timeline. each is nil, or has the
 // summaries of the chunks.
-func (r *stateReader) read(chunks []chunk.Chunk, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
+func (r *Reader) Read(chunks []chunk.Chunk, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	for len(pieces) > 0 && err == nil {
 		n, p := 1, &pieces[0]
@@ -102,9 +102,9 @@ func (p *piece) begin(in *kernel.Timeline) {
 	}
 }
 
-// readEnds is read for a day whose summary shows that only the ends of slices count. It opens no
+// ReadEnds is read for a day whose summary shows that only the ends of slices count. It opens no
 // chunk that lies within a slice.
-func (r *stateReader) readEnds(chunks []chunk.Chunk, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) error {
+func (r *Reader) ReadEnds(chunks []chunk.Chunk, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	r.open = nil
 	to.SetStarts(day.Starts.First, day.Starts.First)
@@ -126,8 +126,23 @@ func (r *stateReader) readEnds(chunks []chunk.Chunk, day *summary.Day, in []kern
 	return err
 }
 
-// value returns the value of a row.
-func (r *stateReader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
+// RowAfter returns the first row of a chunk after a time, and the timestamp of the row before.
+func (r *Reader) RowAfter(c *chunk.Chunk, t int64) (row int32, before int64, _ error) {
+	borders := borderFinder{seeker: &r.seeker, chunk: c}
+	if row, before, _ = borders.find(t); borders.damaged {
+		return 0, 0, errDamagedTimes
+	}
+	return row, before, nil
+}
+
+// ValueAt returns the value of a row.
+func (r *Reader) ValueAt(c *chunk.Chunk, row int32) (float64, error) {
+	r.open = nil // another chunk may have had the same address
+	return r.value(c, row)
+}
+
+// value is ValueAt for a chunk that may be open already.
+func (r *Reader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
 	if c != r.open {
 		if r.open, r.decoded = c, !r.seeker.OpenValues(c); r.decoded {
 			if r.values, err = r.decoder.AppendValues(r.values[:0], c); err != nil {
@@ -142,7 +157,7 @@ func (r *stateReader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
 }
 
 // readChunk adds the pieces of one chunk.
-func (r *stateReader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
+func (r *Reader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
 	if r.starts = r.starts[:0]; to.NeedsStarts() {
 		start, ok := c.OneStart()
 		if !ok || deltamark.IsMarked(start) {
@@ -168,7 +183,7 @@ func (r *stateReader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timel
 	return nil
 }
 
-func (r *stateReader) decodeChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) (err error) {
+func (r *Reader) decodeChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) (err error) {
 	if r.values, err = r.decoder.AppendValues(r.values[:0], c); err != nil {
 		return err
 	}
@@ -191,7 +206,7 @@ func (r *stateReader) decodeChunk(c *chunk.Chunk, pieces []piece, to *kernel.Tim
 }
 
 // piecesOf returns the pieces of at least one chunk.
-func (r *stateReader) piecesOf(chunks []chunk.Chunk, in []kernel.Slice) ([]piece, error) {
+func (r *Reader) piecesOf(chunks []chunk.Chunk, in []kernel.Slice) ([]piece, error) {
 	key := unsafe.SliceData(chunks[0].Times)
 	l, known := r.layouts[key]
 	known = known && int(l.endShape-l.firstShape) == len(chunks)
@@ -202,7 +217,7 @@ func (r *stateReader) piecesOf(chunks []chunk.Chunk, in []kernel.Slice) ([]piece
 		return r.pieces[l.firstPiece:l.endPiece], nil
 	}
 	if len(r.pieces)+len(r.shapes) > mostPieces {
-		r.forget()
+		r.Reset()
 	}
 	l = layout{firstPiece: int32(len(r.pieces)), firstShape: int32(len(r.shapes))}
 	if err := r.cut(chunks, in); err != nil {
@@ -217,7 +232,7 @@ func (r *stateReader) piecesOf(chunks []chunk.Chunk, in []kernel.Slice) ([]piece
 }
 
 // cut appends the shapes and the pieces of chunks.
-func (r *stateReader) cut(chunks []chunk.Chunk, in []kernel.Slice) error {
+func (r *Reader) cut(chunks []chunk.Chunk, in []kernel.Slice) error {
 	cut := true
 	for i := range chunks {
 		c := &chunks[i]

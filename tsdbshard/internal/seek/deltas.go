@@ -1,4 +1,4 @@
-package tsdbshard
+package seek
 
 import (
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -7,7 +7,7 @@ import (
 )
 
 // readStarted is readChunk for a chunk whose start timestamps differ, or are those of deltas.
-func (r *stateReader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
+func (r *Reader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
 	if err := r.decodeAll(c); err != nil {
 		return err
 	}
@@ -20,7 +20,7 @@ func (r *stateReader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Tim
 }
 
 // decodeAll opens a chunk, and decodes its three columns.
-func (r *stateReader) decodeAll(c *chunk.Chunk) (err error) {
+func (r *Reader) decodeAll(c *chunk.Chunk) (err error) {
 	r.open, r.decoded = c, true
 	if r.values, err = r.decoder.AppendValues(r.values[:0], c); err != nil {
 		return err
@@ -32,9 +32,9 @@ func (r *stateReader) decodeAll(c *chunk.Chunk) (err error) {
 	return err
 }
 
-// readDeltas is read for a day of deltas without stale markers. It needs only the ends of each slice, and
+// ReadDeltas is read for a day of deltas without stale markers. It needs only the ends of each slice, and
 // for a rate its sum. So it decodes a chunk within a slice only for a sum that no summary has.
-func (r *stateReader) readDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
+func (r *Reader) ReadDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	for r.open = nil; len(pieces) > 0 && err == nil; {
 		n := 1
@@ -48,7 +48,7 @@ func (r *stateReader) readDeltas(chunks []chunk.Chunk, day *summary.Day, each []
 }
 
 // addDeltas adds the pieces of one slice.
-func (r *stateReader) addDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, pieces []piece, to *kernel.Timeline) error {
+func (r *Reader) addDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, pieces []piece, to *kernel.Timeline) error {
 	var total kernel.Total
 	rows, starts, first, last := 0, day.Starts, day.FirstValue, day.LastValue
 	for i := range pieces {
