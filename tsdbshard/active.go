@@ -40,7 +40,7 @@ type TenantUse struct {
 
 // Use returns the use of each tenant at a time (ms).
 func (s *Shard) Use(now int64) []TenantUse {
-	var active []int // by tenant.index
+	var active []int // by Tenant.Index
 	for ref, more := uint32(0), true; more; ref += rowsPerLock {
 		var next uint32
 		active, next = s.addActive(active, ref, now)

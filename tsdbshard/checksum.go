@@ -38,9 +38,9 @@ func ChecksumView(ctx context.Context, v *View) (sum [sha256.Size]byte, samples 
 type hashSink struct{ *checksum.Stream }
 
 func (h hashSink) series(s *logicalSeries) error {
-	return h.Stream.AddSeries(&s.Series)
+	return h.AddSeries(&s.Series)
 }
 
 func (h hashSink) metadata(tenant quorate.TenantID, m wire.Metadata) error {
-	return h.Stream.AddMetadata(tenant, m)
+	return h.AddMetadata(tenant, m)
 }

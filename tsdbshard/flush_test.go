@@ -86,9 +86,9 @@ func TestKilledAtAnyPointOfAFlush(t *testing.T) {
 	written, err := os.ReadFile(filepath.Join(dir, name))
 	require.NoError(t, err)
 
-	check := func(says string, state string, payload []byte, manifest uint64, wantFiles []string) {
+	check := func(says string, state string, payload []byte, at uint64, wantFiles []string) {
 		t.Run(says, func(t *testing.T) {
-			crashed := &rig{t: t, dir: state, index: r.index, log: r.log, results: r.results, payload: payload, manifest: manifest}
+			crashed := &rig{t: t, dir: state, index: r.index, log: r.log, results: r.results, payload: payload, manifest: at}
 			crashed.open()
 			crashed.replay()
 			require.Equal(t, want, crashed.dumpNow(1))
@@ -141,11 +141,11 @@ func TestAFileOfAnotherPlaceIsRefused(t *testing.T) {
 	r, good := write(1)
 	_, other := write(2)
 	path := filepath.Join(r.dir, deltaOf(t, r.dir, 1, 2))
-	load := func(set quorate.ReplicaSetID, manifest uint64) error {
+	load := func(set quorate.ReplicaSetID, index uint64) error {
 		s, err := New(Config{Dir: r.dir, Set: set})
 		require.NoError(t, err)
 		defer s.Close()
-		return s.Open(t.Context(), r.payload, manifest)
+		return s.Open(t.Context(), r.payload, index)
 	}
 
 	require.NoError(t, os.WriteFile(path, other, 0o600))

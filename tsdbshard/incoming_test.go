@@ -84,7 +84,7 @@ func TestAStagedFileOutlivesItsMerge(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 1000))
 	r.write(everything(1))
 	r.flush()
-	payload, manifest, want := r.payload, r.manifest, r.dumpNow(1)
+	payload, index, want := r.payload, r.manifest, r.dumpNow(1)
 	cfg := Config{Dir: r.dir, Set: testSet}
 	missing, err := Stage(cfg, payload)
 	require.NoError(t, err)
@@ -94,7 +94,7 @@ func TestAStagedFileOutlivesItsMerge(t *testing.T) {
 	r.shard.RequestCompaction()
 	r.flush()
 	require.NoFileExists(t, filepath.Join(r.dir, name))
-	require.NoError(t, r.shard.Restore(t.Context(), payload, manifest))
+	require.NoError(t, r.shard.Restore(t.Context(), payload, index))
 	require.Equal(t, want, r.dumpNow(1))
 	require.FileExists(t, filepath.Join(r.dir, name))
 }
@@ -104,15 +104,15 @@ func TestAFileThatIsNamedAgainIsNotRemovedWithItsLastView(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 1000))
 	r.write(everything(1))
 	r.flush()
-	payload, manifest, want := r.payload, r.manifest, r.dumpNow(1)
+	payload, index, want := r.payload, r.manifest, r.dumpNow(1)
 	held := r.view()
 	r.write(everything(2))
 	r.shard.RequestCompaction()
 	r.flush()
-	require.NoError(t, r.shard.Restore(t.Context(), payload, manifest))
+	require.NoError(t, r.shard.Restore(t.Context(), payload, index))
 	held.Close()
 	require.NoError(t, r.shard.Close())
-	r.payload, r.manifest = payload, manifest
+	r.payload, r.manifest = payload, index
 	r.open()
 	require.Equal(t, want, r.dumpNow(1))
 }

@@ -136,7 +136,7 @@ func (r *indexReader) LabelNamesFor(ctx context.Context, p index.Postings) ([]st
 		for _, ids := range v.catalog.EachIDs(refs) {
 			all = append(all, ids...)
 		}
-		for _, id := range all { // a short loop, as in eachIDs
+		for _, id := range all { // a short loop, as in Catalog.EachIDs
 			if n := v.catalog.NameNumber(id); !seen[n] {
 				seen[n] = true
 				names = append(names, v.catalog.NameText(n))

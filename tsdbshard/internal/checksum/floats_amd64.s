@@ -5,8 +5,8 @@
 // MOVEUP shifts the bits of Y0 that a mask selects.
 #define MOVEUP(mask, by) VPAND mask, Y0, Y1; VPXOR Y1, Y0, Y0; VPSLLQ $by, Y1, Y1; VPOR Y1, Y0, Y0
 
-// func logicalFloatsAVX2(out []byte, times []int64, values []float64)
-TEXT ·logicalFloatsAVX2(SB), NOSPLIT, $0-72
+// func floatsAVX2(out []byte, times []int64, values []float64)
+TEXT ·floatsAVX2(SB), NOSPLIT, $0-72
 	MOVQ out_base+0(FP), DI
 	MOVQ times_base+24(FP), SI
 	MOVQ times_len+32(FP), CX

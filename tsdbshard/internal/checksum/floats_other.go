@@ -2,4 +2,4 @@
 
 package checksum
 
-func vectorLogicalFloats([]byte, []int64, []float64) int { return 0 }
+func vectorFloats([]byte, []int64, []float64) int { return 0 }

@@ -7,15 +7,15 @@ import (
 	"github.com/quorate/quorate/internal/histograms"
 )
 
-// logicalLayout has the bytes before the count of each bucket in the logical stream, by side.
-type logicalLayout [2][]bucketHead
+// bucketLayout has the bytes before the count of each bucket in the logical stream, by side.
+type bucketLayout [2][]bucketHead
 
 type bucketHead struct {
 	bytes  [16]byte
 	length int
 }
 
-func (l *logicalLayout) set(layout *histograms.Layout) {
+func (l *bucketLayout) set(layout *histograms.Layout) {
 	for side, spans := range layout.Spans {
 		heads, index := l[side][:0], int64(0)
 		for _, span := range spans {
@@ -30,21 +30,21 @@ func (l *logicalLayout) set(layout *histograms.Layout) {
 	}
 }
 
-// appendRow is appendLogicalSample for an integer histogram of this layout in a table.
-func (l *logicalLayout) appendRow(dst []byte, t *histograms.Table, row int, start int64) []byte {
+// appendRow is appendSample for an integer histogram of this layout in a table.
+func (l *bucketLayout) appendRow(dst []byte, t *histograms.Table, row int, start int64) []byte {
 	if t.IsStale(row) {
 		return binary.AppendVarint(binary.AppendVarint(append(dst, sampleStaleHistogram), t.Times[row]), start)
 	}
 	scale, numbers := &t.LayoutOf(row).Scale, t.Numbers(row)
 	dst = binary.AppendVarint(binary.AppendVarint(append(dst, sampleHistogram), t.Times[row]), start)
-	dst = appendLogicalHead(dst, t.Rows[row].Hint, scale.Schema, scale.ZeroThreshold, numbers[histograms.Sum], scale.Bounds)
+	dst = appendHistogramHead(dst, t.Rows[row].Hint, scale.Schema, scale.ZeroThreshold, numbers[histograms.Sum], scale.Bounds)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(numbers[histograms.ZeroCount])), uint64(numbers[histograms.Count]))
-	dst = appendLogicalCounts(dst, l[0], numbers[histograms.Totals:])
-	return appendLogicalCounts(dst, l[1], numbers[histograms.Totals+len(l[0]):])
+	dst = appendCounts(dst, l[0], numbers[histograms.Totals:])
+	return appendCounts(dst, l[1], numbers[histograms.Totals+len(l[0]):])
 }
 
-// appendLogicalCounts appends one side.
-func appendLogicalCounts(dst []byte, heads []bucketHead, counts []float64) []byte {
+// appendCounts appends one side.
+func appendCounts(dst []byte, heads []bucketHead, counts []float64) []byte {
 	at := len(dst)
 	dst = slices.Grow(dst, len(heads)*(1+2*binary.MaxVarintLen64))
 	dst = dst[:cap(dst)]

@@ -20,7 +20,7 @@ import (
 
 // The stream that a logical checksum hashes; docs/format/checksum.md specifies it.
 const (
-	checksumMagic = "QLC\x01"
+	magic = "QLC\x01"
 
 	recordEnd      = 0
 	recordSeries   = 1
@@ -33,8 +33,8 @@ const (
 	sampleStaleHistogram      = 4
 	sampleStaleFloatHistogram = 5
 
-	// checksumBufferBytes is how much of the stream is hashed at once. It stays in the processor's first cache.
-	checksumBufferBytes = 8 << 10
+	// bufferBytes is how much of the stream is hashed at once. It stays in the processor's first cache.
+	bufferBytes = 8 << 10
 	// floatsAtOnce is how many floats are added to it between two looks at its size.
 	floatsAtOnce = 256
 )
@@ -72,17 +72,17 @@ func (h *Hash) Sum() [sha256.Size]byte {
 type Stream struct {
 	to     io.Writer
 	buf    []byte
-	layout logicalLayout
+	layout bucketLayout
 	// Counts of what was hashed so far.
 	records, samples uint64
 }
 
 // NewStream returns a stream that writes to hashes, or to another writer that never fails.
 func NewStream(to io.Writer) *Stream {
-	return &Stream{to: to, buf: append(make([]byte, 0, 2*checksumBufferBytes), checksumMagic...)}
+	return &Stream{to: to, buf: append(make([]byte, 0, 2*bufferBytes), magic...)}
 }
 
-// AddHead adds bytes that come before the first series.
+// AddHead adds the bytes with which the stream of a slice begins. Call it before the first series.
 func (h *Stream) AddHead(b []byte) { h.buf = append(h.buf, b...) }
 
 // Counts returns how many records and samples were added.
@@ -90,13 +90,13 @@ func (h *Stream) Counts() (records, samples uint64) { return h.records, h.sample
 
 // Flush hashes the buffer if it is full.
 func (h *Stream) Flush() {
-	if len(h.buf) >= checksumBufferBytes {
+	if len(h.buf) >= bufferBytes {
 		_, _ = h.to.Write(h.buf) // a hash never fails
 		h.buf = h.buf[:0]
 	}
 }
 
-// AddSeries adds a series that has samples or exemplars.
+// AddSeries adds a series. One without samples and exemplars does not flush the buffer.
 func (h *Stream) AddSeries(s *Series) error {
 	h.records++
 	h.samples += uint64(len(s.Columns.Histograms.Rows) + len(s.Columns.Times) + len(s.Samples))
@@ -110,11 +110,11 @@ func (h *Stream) AddSeries(s *Series) error {
 		h.Flush()
 	}
 	for from, n := 0, len(s.Columns.Times); from < n; from += floatsAtOnce {
-		h.buf = appendLogicalFloats(h.buf, s.Columns, from, min(from+floatsAtOnce, n))
+		h.buf = appendFloats(h.buf, s.Columns, from, min(from+floatsAtOnce, n))
 		h.Flush()
 	}
 	for i := range s.Samples {
-		h.buf = appendLogicalSample(h.buf, &s.Samples[i])
+		h.buf = appendSample(h.buf, &s.Samples[i])
 		h.Flush()
 	}
 	h.buf = binary.AppendUvarint(append(h.buf, sampleEnd), uint64(len(s.Exemplars)))
@@ -147,9 +147,9 @@ func (h *Stream) End() {
 	h.buf = h.buf[:0]
 }
 
-// appendLogicalFloats is appendLogicalSample for the ascending rows [from, to). From 1970-07-18 to
+// appendFloats is appendSample for the ascending rows [from, to). From 1970-07-18 to
 // 2039-09-07, a time takes 6 bytes, so that a float without a start timestamp is two words.
-func appendLogicalFloats(dst []byte, floats *chunk.Columns, from, to int) []byte {
+func appendFloats(dst []byte, floats *chunk.Columns, from, to int) []byte {
 	times, values := floats.Times[from:to], floats.Values[from:to]
 	if from < len(floats.Starts) || !takesSixBytes(times[0]) || !takesSixBytes(times[len(times)-1]) {
 		for i, t := range times {
@@ -162,14 +162,14 @@ func appendLogicalFloats(dst []byte, floats *chunk.Columns, from, to int) []byte
 				dst = binary.LittleEndian.AppendUint64(dst[:len(dst)-1], sixByteVarint(start))
 				dst = appendFloatBits(dst[:len(dst)-2], values[i])
 			} else {
-				dst = appendLogicalSample(dst, &chunk.Sample{T: t, ST: start, V: values[i]})
+				dst = appendSample(dst, &chunk.Sample{T: t, ST: start, V: values[i]})
 			}
 		}
 		return dst
 	}
 	at := len(dst)
 	dst = slices.Grow(dst, 16*len(times))[:at+16*len(times)]
-	for i := vectorLogicalFloats(dst[at:], times, values); i < len(times); i++ {
+	for i := vectorFloats(dst[at:], times, values); i < len(times); i++ {
 		out := (*[16]byte)(dst[at+16*i : at+16*i+16])
 		binary.LittleEndian.PutUint64(out[:], sixByteVarint(times[i])<<8|sampleFloat)
 		binary.LittleEndian.PutUint64(out[8:], math.Float64bits(values[i]))
@@ -189,7 +189,7 @@ func sixByteVarint(time int64) uint64 {
 	return t | 0x8080808080
 }
 
-func appendLogicalSample(dst []byte, s *chunk.Sample) []byte {
+func appendSample(dst []byte, s *chunk.Sample) []byte {
 	kind := byte(sampleFloat)
 	switch {
 	case s.H != nil && value.IsStaleNaN(s.H.Sum):
@@ -207,19 +207,19 @@ func appendLogicalSample(dst []byte, s *chunk.Sample) []byte {
 	case sampleFloat:
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(s.V))
 	case sampleHistogram:
-		return appendLogicalHistogram(dst, s.H)
+		return appendHistogram(dst, s.H)
 	case sampleFloatHistogram:
-		return appendLogicalFloatHistogram(dst, s.FH)
+		return appendFloatHistogram(dst, s.FH)
 	}
 	return dst // a stale histogram has no other content
 }
 
-// appendLogicalHistogram appends the logical content of a histogram, independent of its
+// appendHistogram appends the logical content of a histogram, independent of its
 // chunk. Buckets are encoded by index and empty ones are left out, because a chunk adds
 // empty buckets when its other histograms need them. Of the counter reset hint only
 // "gauge" is encoded: the other values depend on the previous sample in the chunk.
-func appendLogicalHistogram(dst []byte, h *histogram.Histogram) []byte {
-	dst = appendLogicalHead(dst, h.CounterResetHint, h.Schema, h.ZeroThreshold, h.Sum, h.CustomValues)
+func appendHistogram(dst []byte, h *histogram.Histogram) []byte {
+	dst = appendHistogramHead(dst, h.CounterResetHint, h.Schema, h.ZeroThreshold, h.Sum, h.CustomValues)
 	dst = binary.AppendUvarint(dst, h.ZeroCount)
 	dst = binary.AppendUvarint(dst, h.Count)
 	for _, side := range [...]struct {
@@ -237,9 +237,9 @@ func appendLogicalHistogram(dst []byte, h *histogram.Histogram) []byte {
 	return dst
 }
 
-// appendLogicalFloatHistogram is appendLogicalHistogram for float histograms.
-func appendLogicalFloatHistogram(dst []byte, h *histogram.FloatHistogram) []byte {
-	dst = appendLogicalHead(dst, h.CounterResetHint, h.Schema, h.ZeroThreshold, h.Sum, h.CustomValues)
+// appendFloatHistogram is appendHistogram for float histograms.
+func appendFloatHistogram(dst []byte, h *histogram.FloatHistogram) []byte {
+	dst = appendHistogramHead(dst, h.CounterResetHint, h.Schema, h.ZeroThreshold, h.Sum, h.CustomValues)
 	dst = appendFloatBits(dst, h.ZeroCount)
 	dst = appendFloatBits(dst, h.Count)
 	for _, side := range [...]struct {
@@ -256,7 +256,7 @@ func appendLogicalFloatHistogram(dst []byte, h *histogram.FloatHistogram) []byte
 	return dst
 }
 
-func appendLogicalHead(dst []byte, hint histogram.CounterResetHint, schema int32, zeroThreshold, sum float64, custom []float64) []byte {
+func appendHistogramHead(dst []byte, hint histogram.CounterResetHint, schema int32, zeroThreshold, sum float64, custom []float64) []byte {
 	gauge := byte(0)
 	if hint == histogram.GaugeType {
 		gauge = 1

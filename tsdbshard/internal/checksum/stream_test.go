@@ -25,9 +25,9 @@ func TestPlainFloatsAreHashedAsAnySample(t *testing.T) {
 			for i, time := range ascending {
 				s := chunk.Sample{T: time, ST: start * int64(i%2), V: 0.1 * float64(i)}
 				floats.Add(s.T, s.ST, s.V)
-				want = appendLogicalSample(want, &s)
+				want = appendSample(want, &s)
 			}
-			require.Equal(t, want, appendLogicalFloats([]byte("before"), &floats, 0, len(ascending)), "time %d", at)
+			require.Equal(t, want, appendFloats([]byte("before"), &floats, 0, len(ascending)), "time %d", at)
 		}
 	}
 }

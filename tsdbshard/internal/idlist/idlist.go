@@ -59,7 +59,7 @@ type listBlock struct {
 	at    slab.Pos // uvarint length, runs
 }
 
-// Store are lists of ascending numbers in shared memory.
+// Store has the memory of many lists, each of which the caller knows by its Head.
 type Store struct {
 	Slab *slab.Slab
 	long []*Long
@@ -84,18 +84,18 @@ func (s *Store) Append(h *Head, id uint32) (runEnd *uint32) {
 			h.last, h.more = id, headPair
 			return nil
 		}
-		s.goOn(h, &Long{start: h.first, end: h.last + 1})
+		s.makeLong(h, &Long{start: h.first, end: h.last + 1})
 	case headPair:
 		l := &Long{start: h.first, end: h.first + 1}
 		l.Append(s.Slab, h.last)
-		s.goOn(h, l)
+		s.makeLong(h, l)
 	}
 	l := s.long[h.more-headLong]
 	l.Append(s.Slab, id)
 	return &l.end
 }
 
-func (s *Store) goOn(h *Head, l *Long) {
+func (s *Store) makeLong(h *Head, l *Long) {
 	h.more = headLong + uint32(len(s.long))
 	s.long = append(s.long, l)
 }
@@ -132,11 +132,11 @@ func (l *Long) bytes() int64 { return int64(cap(l.open)) + int64(cap(l.blocks))*
 // closeRun moves the last run to the open block.
 func (l *Long) closeRun(s *slab.Slab) {
 	n := l.end - l.start
-	room, open := cap(l.open), len(l.open)
+	before, open := cap(l.open), len(l.open)
 	l.open = appendRun(l.open, l.openEnd, l.start, n)
 	l.openEnd = l.end
 	l.total += n
-	s.Beside += int64(cap(l.open) - room)
+	s.Beside += int64(cap(l.open) - before)
 	s.Due += int64(len(l.open) - open)
 	if len(l.open) >= listBlockBytes {
 		l.closeBlock(s)
@@ -200,7 +200,7 @@ func (l *Long) Snapshot(s *slab.Slab, cut uint32) Snapshot {
 	return Snapshot{slab: s.Blocks, blocks: l.blocks, open: l.open, start: l.start, end: l.end, total: l.total, Cut: cut}
 }
 
-// Snapshot is a snapshot of a list.
+// Snapshot is a list at one moment. The zero value is empty.
 type Snapshot struct {
 	slab   [][]byte
 	blocks []listBlock
@@ -254,7 +254,7 @@ type Cursor struct {
 	rest  []byte // rest of the current block
 	prior uint32 // end of the run before rest
 
-	Start, End uint32 // the current run
+	Start, End uint32 // the current run, end exclusive
 }
 
 // Next moves to the next run.

@@ -49,7 +49,7 @@ type File struct {
 	Bytes            uint64
 	Directory        uint32            // CRC32C of its directory and footer
 	SHA256           [sha256.Size]byte // of the whole file, for transfers
-	MinTime, MaxTime int64             // of its samples; mint > maxt when there are none
+	MinTime, MaxTime int64             // of its samples; MinTime > MaxTime when there are none
 	Series           uint32            // series defined in it
 	Rows             uint32            // series with a newest sample or samples in it
 	Samples          uint64
@@ -121,7 +121,7 @@ func (e *File) append(dst []byte) []byte {
 	return binary.AppendUvarint(dst, e.Samples)
 }
 
-// Decode decodes and checks a payload.
+// Decode decodes and checks a payload. Its errors wrap unreadable.ErrDamaged or unreadable.ErrFormat.
 func Decode(b []byte) (*Manifest, error) {
 	if len(b) < len(magic)+1+4 || string(b[:len(magic)]) != magic {
 		return nil, fmt.Errorf("shard manifest of %d bytes: %w: no magic", len(b), unreadable.ErrDamaged)

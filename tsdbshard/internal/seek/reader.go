@@ -46,8 +46,8 @@ const (
 	samplesPerSlice = 24
 	// minSeekRows is the minimum in a short query, whose series seldom share a layout or have a summary.
 	minSeekRows = 80
-	// mostPieces is how many pieces a reader remembers.
-	mostPieces = 1 << 16
+	// maxPieces is how many pieces a reader remembers.
+	maxPieces = 1 << 16
 )
 
 // IsFaster reports whether the states of a series are best found by seeking.
@@ -216,7 +216,7 @@ func (r *Reader) piecesOf(chunks []chunk.Chunk, in []kernel.Slice) ([]piece, err
 	if known {
 		return r.pieces[l.firstPiece:l.endPiece], nil
 	}
-	if len(r.pieces)+len(r.shapes) > mostPieces {
+	if len(r.pieces)+len(r.shapes) > maxPieces {
 		r.Reset()
 	}
 	l = layout{firstPiece: int32(len(r.pieces)), firstShape: int32(len(r.shapes))}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
-// Catalog holds the immutable data of all series below next: their tenants and labels.
+// Catalog holds the immutable data of all series below Next: their tenants and labels.
 // It is a copy of slice headers, valid forever and for any number of goroutines,
 // whatever the table defines later.
 type Catalog struct {
@@ -163,7 +163,7 @@ func (c *Catalog) Name(id uint32) string { return c.names[c.label(id).name].text
 // Value returns the value of a label. It aliases the slab, which keeps it.
 func (c *Catalog) Value(id uint32) string { return slab.Text(c.label(id).value.Bytes(c.slab)) }
 
-// Prefetch brings the values of some labels into the processor's cache. Its loops are short, as in eachIDs.
+// Prefetch brings the values of some labels into the processor's cache. Its loops are short, as in EachIDs.
 func (c *Catalog) Prefetch(ids []uint32) {
 	var places [2 * IDsAtOnce]slab.Pos
 	var sum byte

@@ -99,8 +99,8 @@ func (t *labelTable) add(hash uint32, tn *Tenant, name, value []byte) uint32 {
 // lookup returns the number of a label for a reader. The caller holds the shard's lock
 // or read lock.
 func (t *labelTable) lookup(seed maphash.Seed, tn *Tenant, name, value string) (uint32, bool) {
-	var room [128]byte
-	encoded := wire.AppendLabel(room[:0], name, value)
+	var buf [128]byte
+	encoded := wire.AppendLabel(buf[:0], name, value)
 	n, rest := wire.CutBytes(encoded)
 	v, _ := wire.CutBytes(rest)
 	return t.find(labelHash(seed, tn.Index, encoded), tn.Index, n, v)

@@ -11,7 +11,7 @@ import (
 // label. It groups the series by the number of their first label, sorts the groups by
 // those labels, and sorts each group by the following labels. So values are compared
 // once per group and not once per pair of series: sorting 100k series takes a third of
-// the time of slices.SortFunc with catalog.compare.
+// the time of slices.SortFunc with compareIDs.
 type labelSorter struct {
 	*Catalog
 	// Scratch space.

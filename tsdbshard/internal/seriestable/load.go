@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard/internal/unreadable"
 )
 
-// Load adds the series that a block defines, and appends their hashes for indexLoaded.
+// Load adds the series that a block defines, and appends their hashes for IndexLoaded.
 func (t *Table) Load(hashes []uint32, d *block.Delta) ([]uint32, error) {
 	var tn *Tenant
 	says := d.Summary()

@@ -8,8 +8,9 @@ import (
 // Kind is the type of a sample.
 type Kind uint8
 
+// The kinds. Blocks store these numbers.
 const (
-	KindNone Kind = iota
+	KindNone Kind = iota // the series has no newest sample
 	KindFloat
 	KindHistogram // integer or float native histogram
 )
@@ -26,6 +27,7 @@ type Newest struct {
 
 // Row is the table's data of a series: its newest sample, its tenant, its term in
 // check values, and the position of its labels. Apply reads all of it for each sample.
+// It sets Time and Bits directly where the kind stays the same, and otherwise calls Table.SetNewest.
 type Row struct {
 	Time   int64
 	Bits   uint64
@@ -36,7 +38,7 @@ type Row struct {
 
 const (
 	rowKindMask    = 3
-	rowStarted     = 4 // the newest sample has a start timestamp, stored in table.starts
+	rowStarted     = 4 // the newest sample has a start timestamp, stored in Table.starts
 	rowTenantShift = 3
 	maxTenants     = 1 << (32 - rowTenantShift)
 )
@@ -62,13 +64,13 @@ func (r *Row) HasFloat(started bool) bool {
 // HasPlainFloat reports whether the newest sample is a float without a start timestamp.
 func (r *Row) HasPlainFloat() bool { return r.flags&(rowKindMask|rowStarted) == uint32(KindFloat) }
 
-// Row returns the row of a ref below next.
+// Row returns the row of a ref below Next.
 func (t *Table) Row(ref uint32) *Row { return &t.rows[ref>>PageBits][ref&pageMask] }
 
-// TenantOf returns the index of the tenant of a ref below next.
+// TenantOf returns the index of the tenant of a ref below Next.
 func (t *Table) TenantOf(ref uint32) uint32 { return t.Row(ref).flags >> rowTenantShift }
 
-// NewestOf returns the newest sample of a ref below next.
+// NewestOf returns the newest sample of a ref below Next.
 func (t *Table) NewestOf(ref uint32) Newest {
 	row := t.Row(ref)
 	s := Newest{Time: row.Time, Bits: row.Bits, Kind: Kind(row.flags & rowKindMask)}
@@ -78,7 +80,7 @@ func (t *Table) NewestOf(ref uint32) Newest {
 	return s
 }
 
-// SetNewest sets the newest sample of a ref below next.
+// SetNewest sets the newest sample of a ref below Next.
 func (t *Table) SetNewest(ref uint32, s *Newest) {
 	row := t.Row(ref)
 	row.Time, row.Bits = s.Time, s.Bits

@@ -15,6 +15,7 @@ import (
 // Rows of series are stored in pages. So the table grows without moving rows that
 // readers use, and without copying everything at each doubling.
 const (
+	// PageBits is how many bits of a ref are the row within its page.
 	PageBits = 10
 	pageRows = 1 << PageBits
 	pageMask = pageRows - 1
@@ -25,9 +26,8 @@ var errTableFull = errors.New("the set cannot store more series")
 // hashMultiplier mixes the tenant into hashes.
 const hashMultiplier = 0x9e3779b97f4a7c15
 
-// Table is the series table of one ReplicaSet. Only the apply goroutine calls its
-// methods. Readers use a catalog, and hold the shard's read lock while they take
-// snapshots of lists.
+// Table is the series table of one ReplicaSet. Only the apply goroutine changes it. Readers use
+// a Catalog, and hold the shard's read lock while they call methods of the table.
 type Table struct {
 	key    wire.IndexKey // for index
 	seed   maphash.Seed  // for labels
@@ -45,6 +45,7 @@ type Table struct {
 	record   []byte // scratch space
 }
 
+// New returns an empty table.
 func New() *Table {
 	// Key and seed are random, so that nobody can choose labels that collide. They affect
 	// only where a series is looked up, never the result, so Apply stays deterministic.
@@ -103,10 +104,10 @@ func (t *Table) is(ref, tenantIndex uint32, canonical []byte) bool {
 // Define returns the ref of a series. A new series gets the next ref. The caller has
 // checked that the labels are canonical, and holds the shard's lock.
 func (t *Table) Define(tn *Tenant, canonical []byte) (ref uint32, isNew bool, err error) {
-	return t.DefineHashed(tn, canonical, t.key.Hash(tn.ID, canonical))
+	return t.DefineHashed(tn, canonical, t.Hash(tn, canonical))
 }
 
-// DefineHashed is define for a caller that has the series' hash.
+// DefineHashed is Define for a caller that has the series' hash.
 func (t *Table) DefineHashed(tn *Tenant, canonical []byte, hash uint32) (ref uint32, isNew bool, err error) {
 	if ref, ok := t.find(hash, tn.Index, canonical); ok {
 		return ref, false, nil
@@ -121,7 +122,7 @@ func (t *Table) DefineHashed(tn *Tenant, canonical []byte, hash uint32) (ref uin
 // add adds a new series to all but the index of hashes.
 func (t *Table) add(tn *Tenant, canonical []byte) (ref uint32, err error) {
 	ref = t.next
-	// Leaders reject new series long before this; see Capacity.
+	// Leaders reject new series long before this; see tsdbshard.Capacity.
 	if ref > uint32(wire.MaxSeriesRef) || t.slab.Full() || len(t.tenants) > maxTenants {
 		return 0, fmt.Errorf("define series %d: %w", ref, errTableFull)
 	}
@@ -141,8 +142,8 @@ func (t *Table) add(tn *Tenant, canonical []byte) (ref uint32, err error) {
 	return ref, nil
 }
 
-// FindFingerprint compares shard hashes through the rows' check terms. For one ref, different hashes
-// have different terms.
+// FindFingerprint returns the ref of a series, or wire.NoRef. It compares shard hashes through the
+// rows' check terms. For one ref, different hashes have different terms.
 func (t *Table) FindFingerprint(tn *Tenant, f wire.Fingerprint) wire.SeriesRef {
 	probe := t.index.Probe(f.Index)
 	for ref, ok := probe.Next(); ok; ref, ok = probe.Next() {

@@ -9,13 +9,15 @@ import (
 // Tenant is the shard's data about one tenant.
 type Tenant struct {
 	ID     quorate.TenantID
-	Index  uint32
-	names  map[string]uint32 // label names to their numbers in table.labels
+	Index  uint32            // in Table.Tenants
+	names  map[string]uint32 // label names to their numbers in Table.labels
 	series idlist.Long
-	// Epoch is the state's epoch at the last change of info; see state.touchTenant.
+
+	// The shard maintains the other fields. Only Table.Load counts its series in Info.
+	Info TenantInfo
+	// Epoch is the epoch of the shard's views at the last change of Info.
 	Epoch uint64
-	Info  TenantInfo
-	// MetadataEpoch is the state's epoch when info.metadata was last copied. Only views
+	// MetadataEpoch is that epoch when Info.Metadata was last copied. Only views
 	// taken later can refer to the current map.
 	MetadataEpoch uint64
 }
@@ -23,8 +25,8 @@ type Tenant struct {
 // TenantInfo is the part of a tenant that views pin by value.
 type TenantInfo struct {
 	Series           uint64
-	MinTime, MaxTime int64                    // of its samples; mint > maxt when there are none
-	Metadata         map[string]wire.Metadata // by family; see state.setMetadata
+	MinTime, MaxTime int64                    // of its samples; MinTime > MaxTime when there are none
+	Metadata         map[string]wire.Metadata // by family; copied before it changes, if a view has it
 }
 
 // Tenants returns all tenants by their indexes. The list is append-only, so a reader may keep it.

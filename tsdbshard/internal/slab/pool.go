@@ -6,82 +6,82 @@ import "unsafe"
 // them.
 type Pool struct {
 	Slab
-	free [roomClasses + 1][]Pos // by size in units
+	free [sizeClasses + 1][]Pos // by size in units
 	// retired are the returned parts that views may still read, in order of epoch.
-	retired []retiredRoom
+	retired []retiredPart
 	drained int // number of retired parts already freed
 }
 
 const (
-	roomUnit    = 16
-	roomClasses = 64
+	unitBytes   = 16
+	sizeClasses = 64
 	// MaxReusedBytes is the size of the largest part that can be returned. Most encoded histograms fit.
-	MaxReusedBytes = roomClasses * roomUnit
+	MaxReusedBytes = sizeClasses * unitBytes
 )
 
-// retiredRoom may be read by views up to epoch.
-type retiredRoom struct {
+// retiredPart may be read by views up to epoch.
+type retiredPart struct {
 	epoch uint64
 	at    Pos
 	units uint8
 }
 
 // unitsOf returns the number of units that n bytes take.
-func unitsOf(n int) int { return (n + roomUnit - 1) / roomUnit }
+func unitsOf(n int) int { return (n + unitBytes - 1) / unitBytes }
 
 // PartSize returns the size of the part that Take reserves for n bytes.
-func PartSize(n int) int { return unitsOf(n) * roomUnit }
+func PartSize(n int) int { return unitsOf(n) * unitBytes }
 
 // Take reserves n bytes, at most MaxReusedBytes. It also returns the
 // actual size, which includes the rest of the last unit.
-func (r *Pool) Take(n int) (at Pos, size int) {
+func (p *Pool) Take(n int) (at Pos, size int) {
 	units := unitsOf(n)
-	free := &r.free[units]
+	free := &p.free[units]
 	if k := len(*free); k > 0 {
 		at, *free = (*free)[k-1], (*free)[:k-1]
-		return at, units * roomUnit
+		return at, units * unitBytes
 	}
-	at, _ = r.Alloc(units * roomUnit)
-	return at, units * roomUnit
+	at, _ = p.Alloc(units * unitBytes)
+	return at, units * unitBytes
 }
 
 // TakeExactly reserves n bytes that are never returned. It reuses a returned part if
 // there is one, and otherwise reserves exactly n bytes.
-func (r *Pool) TakeExactly(n int) (Pos, []byte) {
-	if units := unitsOf(n); units <= roomClasses && len(r.free[units]) > 0 {
-		at, _ := r.Take(n)
-		return at, at.From(r.Blocks)[:n:n]
+func (p *Pool) TakeExactly(n int) (Pos, []byte) {
+	if units := unitsOf(n); units <= sizeClasses && len(p.free[units]) > 0 {
+		at, _ := p.Take(n)
+		return at, at.From(p.Blocks)[:n:n]
 	}
-	return r.Alloc(n)
+	return p.Alloc(n)
 }
 
 // Give returns a part that no view can refer to.
-func (r *Pool) Give(at Pos, size int) {
-	free := &r.free[size/roomUnit]
+func (p *Pool) Give(at Pos, size int) {
+	free := &p.free[size/unitBytes]
 	before := cap(*free)
 	*free = append(*free, at)
-	r.Beside += int64(cap(*free)-before) * int64(unsafe.Sizeof(at))
+	p.Beside += int64(cap(*free)-before) * int64(unsafe.Sizeof(at))
 }
 
 // Retire returns a part that views up to an epoch may refer to.
-func (r *Pool) Retire(at Pos, size int, epoch uint64) {
-	before := cap(r.retired)
-	r.retired = append(r.retired, retiredRoom{epoch: epoch, at: at, units: uint8(size / roomUnit)})
-	r.Beside += int64(cap(r.retired)-before) * int64(unsafe.Sizeof(retiredRoom{}))
+func (p *Pool) Retire(at Pos, size int, epoch uint64) {
+	before := cap(p.retired)
+	p.retired = append(p.retired, retiredPart{epoch: epoch, at: at, units: uint8(size / unitBytes)})
+	p.Beside += int64(cap(p.retired)-before) * int64(unsafe.Sizeof(retiredPart{}))
 }
 
 // Retired returns the number of parts that wait for Reclaim.
-func (r *Pool) Retired() int { return len(r.retired) - r.drained }
+func (p *Pool) Retired() int { return len(p.retired) - p.drained }
 
 // Reclaim frees the parts that were retired before the oldest view was taken.
-func (r *Pool) Reclaim(oldest uint64) {
-	for r.drained < len(r.retired) && r.retired[r.drained].epoch < oldest {
-		p := r.retired[r.drained]
-		r.Give(p.at, int(p.units)*roomUnit)
-		r.drained++
+func (p *Pool) Reclaim(oldest uint64) {
+	for p.drained < len(p.retired) && p.retired[p.drained].epoch < oldest {
+		part := p.retired[p.drained]
+		p.Give(part.at, int(part.units)*unitBytes)
+		p.drained++
 	}
-	if 2*r.drained > len(r.retired) {
-		n := copy(r.retired, r.retired[r.drained:])
-		r.retired, r.drained = r.retired[:n], 0
+	if 2*p.drained > len(p.retired) {
+		n := copy(p.retired, p.retired[p.drained:])
+		p.retired, p.drained = p.retired[:n], 0
 	}
 }

@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	slabFirstBlock = 4 << 10 // small, so that an idle shard costs nothing
-	BlockBits      = 20
-	MaxBlock       = 1 << BlockBits
+	firstBlock = 4 << 10 // small, so that an idle shard costs nothing
+	// BlockBits is how many bits of a Pos are the offset. The others are the number of the block.
+	BlockBits = 20
+	// MaxBlock is the size up to which blocks grow, in bytes. A larger part gets a block of its own.
+	MaxBlock = 1 << BlockBits
 	// FullBlocks is the number of blocks at which a slab counts as full. The positions that
 	// are left suffice for one series, or for the floats of one batch.
 	FullBlocks = 1<<(32-BlockBits) - 256
@@ -20,7 +22,7 @@ const (
 type Pos uint32
 
 // Slab stores many byte strings in few allocations. It is append-only. A copy of the
-// blocks slice is valid for every position returned before the copy, whatever is
+// slice Blocks is valid for every position returned before the copy, whatever is
 // appended later, so readers need only that copy.
 type Slab struct {
 	Blocks [][]byte
@@ -36,7 +38,7 @@ type Slab struct {
 func (s *Slab) Alloc(n int) (Pos, []byte) {
 	last := len(s.Blocks) - 1
 	if last < 0 || len(s.Blocks[last])-s.Used < n || s.Used >= MaxBlock {
-		size := min(max(slabFirstBlock, int(s.Bytes)), MaxBlock)
+		size := min(max(firstBlock, int(s.Bytes)), MaxBlock)
 		// Add one byte: the first byte of the first block is unused, so that no
 		// position is zero.
 		s.Blocks = append(s.Blocks, make([]byte, max(size, n+1)))
@@ -81,7 +83,7 @@ func (p Pos) From(blocks [][]byte) []byte {
 	return blocks[p>>BlockBits][p&(MaxBlock-1):]
 }
 
-// Bytes returns the bytes that addBytes stored at a position.
+// Bytes returns the bytes that AddBytes stored at a position.
 func (p Pos) Bytes(blocks [][]byte) []byte {
 	b := p.From(blocks)
 	from, to := wire.BytesSpan(b)

@@ -13,8 +13,9 @@ import (
 // share that list. The zero value is ready to use.
 type Order struct {
 	unsorted []int64 // the times of the last series, in log order
-	Sorted   []int64 // the same, ascending and distinct
-	Ranges   []Range // of unsorted, which make up sorted
+	// The results of Set. Callers must not change them.
+	Sorted []int64 // the times, ascending and distinct
+	Ranges []Range // the rows that make up Sorted
 
 	// Scratch space.
 	runs   runHeap
@@ -73,7 +74,7 @@ func (o *Order) SortFloats(c *chunk.Columns) {
 type runHeap []timeRun
 
 type timeRun struct {
-	first int64 // the time of the row from
+	first int64 // the time of the row From
 	Range
 }
 

@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// Run is the refs from first to end, end exclusive.
+// Run is the refs from First to End, End exclusive.
 type Run struct{ First, End uint32 }
 
 // Runs is a set of refs: runs in ascending order that are not adjacent.
@@ -34,11 +34,11 @@ func (r Runs) Count() int {
 	return n
 }
 
-// Any reports whether does returns true for one of the refs.
-func (r Runs) Any(does func(ref uint32) bool) bool {
+// Any reports whether match returns true for one of the refs.
+func (r Runs) Any(match func(ref uint32) bool) bool {
 	for _, run := range r {
 		for ref := run.First; ref < run.End; ref++ {
-			if does(ref) {
+			if match(ref) {
 				return true
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRefRuns(t *testing.T) {
+func TestRunsHaveTheRefsThatWereAdded(t *testing.T) {
 	var runs Runs
 	has := map[uint32]bool{}
 	for _, ref := range []uint32{0, 1, 2, 7, 9, 10, 4000} {
