@@ -31,7 +31,6 @@
 // One goroutine applies: it alone calls Open, ApplyBatch, Freeze, Restore and Close.
 // Any number of goroutines read views. One goroutine at a time persists, and another may merge.
 //
-// DESIGN.md explains the choices. The formats are specified in
-// docs/format/shard-manifest.md and docs/format/checksum.md; the packages block and
-// chunk own those of blocks and chunks.
+// DESIGN.md says which files and packages have which job, and explains the choices.
+// docs/format specifies the bytes of manifests, checksums, blocks and chunks.
 package tsdbshard
