@@ -78,9 +78,7 @@ func (r *indexReader) lists(ids []uint32, f func(i int, l *idlist.Snapshot) erro
 	for from := 0; from < len(ids); from += listsAtOnce {
 		part := ids[from:min(from+listsAtOnce, len(ids))]
 		r.locked(func(t *seriestable.Table, _ *seriestable.Tenant) {
-			for i, id := range part {
-				batch[i] = t.SeriesOfLabel(id, v.catalog.Next())
-			}
+			t.SeriesOfLabels(batch, part, v.catalog.Next())
 		})
 		for i := range part {
 			if err := f(from+i, &batch[i]); err != nil {

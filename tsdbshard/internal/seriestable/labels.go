@@ -116,6 +116,13 @@ func (t *Table) SeriesOfLabel(id, cut uint32) idlist.Snapshot {
 	return t.labels.Snapshot(&t.labels.row(id).series, cut)
 }
 
+// SeriesOfLabels sets dst[i] to SeriesOfLabel of ids[i]. It saves a call for each of what may be a million labels.
+func (t *Table) SeriesOfLabels(dst []idlist.Snapshot, ids []uint32, cut uint32) {
+	for i, id := range ids {
+		dst[i] = t.labels.Snapshot(&t.labels.row(id).series, cut)
+	}
+}
+
 // SeriesOfTenant returns the refs below cut of a tenant's series.
 func (t *Table) SeriesOfTenant(tn *Tenant, cut uint32) idlist.Snapshot {
 	return tn.series.Snapshot(&t.slab, cut)
