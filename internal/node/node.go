@@ -139,6 +139,7 @@ func Start(ctx context.Context, settings config.Config, options Options) (*Node,
 }
 
 func (n *Node) start(ctx context.Context) (err error) {
+	n.logger.Info("starting", "version", n.options.Version)
 	n.status.startingWith("opening the data directory")
 	if err := n.bind(ctx); err != nil {
 		return err
@@ -186,6 +187,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.serve(); err != nil {
 		return err
 	}
+	n.background.Go(func() { logRetentions(background, n.meta.Client, n.logger) })
 	n.rules.listRules().Register() // its answers need the handlers
 	for _, run := range []func(context.Context){n.rules.backlog.Run, n.rules.ruler.Run, n.rules.files.Run, n.forwarders.Run, n.archive.taker.Run, n.operation.WatchProblems, n.vitals.Run, n.series.Run, n.pairs.Run, n.use.keeper.Run, n.followRemovedTenants} {
 		n.background.Go(func() { run(background) })
