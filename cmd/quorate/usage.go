@@ -26,6 +26,9 @@ func withUsage(err error, parsed *kong.Context) error {
 	if _, ok := errors.AsType[usageError](err); !ok {
 		return err
 	}
+	if flag := foreignRetentionFlag(parsed); flag != "" {
+		return usageError{fmt.Errorf("unknown flag %s; set the retention with --buckets.retention, as in --buckets.retention=90d", flag)}
+	}
 	command := parsed.Selected()
 	if command == nil || isUnknownCommand(parsed) {
 		command = parsed.Model.Node
@@ -45,6 +48,25 @@ func withUsage(err error, parsed *kong.Context) error {
 		err = fmt.Errorf("%w\nExample: %s", err, example)
 	}
 	return fmt.Errorf("%w\nHelp: %s --help", err, command.FullPath())
+}
+
+// foreignRetentionFlag returns the flag with which the arguments of a server try to set the retention as
+// other programs do, or "". kong would report VictoriaMetrics' -retentionPeriod as the flag -r.
+func foreignRetentionFlag(parsed *kong.Context) string {
+	if command := parsed.Selected(); command != nil && command.Name != "serve" {
+		return ""
+	}
+	if isUnknownCommand(parsed) {
+		return ""
+	}
+	for _, arg := range parsed.Args {
+		flag, _, _ := strings.Cut(arg, "=")
+		switch flag {
+		case "--retention", "-retention", "--retentionPeriod", "-retentionPeriod", "--storage.tsdb.retention.time", "--storage.tsdb.retention":
+			return flag
+		}
+	}
+	return ""
 }
 
 // isUnknownCommand reports whether the first argument is neither a flag nor a command. kong takes such

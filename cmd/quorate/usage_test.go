@@ -48,6 +48,26 @@ func TestAWrongCommandLineShowsAValidOne(t *testing.T) {
 	require.NotContains(t, err.Error(), "Example", "the command line is right")
 }
 
+func TestTheRetentionFlagsOfOtherProgramsLeadToOurs(t *testing.T) {
+	const advice = "; set the retention with --buckets.retention, as in --buckets.retention=90d"
+	for line, want := range map[string]string{
+		"--retention=90d":                       "unknown flag --retention" + advice,
+		"serve --log.level=warn --retention 1y": "unknown flag --retention" + advice,
+		"--storage.tsdb.retention.time=90d":     "unknown flag --storage.tsdb.retention.time" + advice,
+		"-retentionPeriod=3":                    "unknown flag -retentionPeriod" + advice,
+
+		// These are no command lines of a server.
+		"ctl policies alter a --retention=1y --x": "unknown flag --x",
+		"policies alter a --retention=1y":         "try quorate ctl policies",
+	} {
+		t.Run(line, func(t *testing.T) {
+			_, err := tool(t, strings.Fields(line)...)
+			require.ErrorContains(t, err, want)
+			require.Equal(t, exitUsage, exitCode(err))
+		})
+	}
+}
+
 func TestANodeSaysWhichValueWouldBeValid(t *testing.T) {
 	t.Parallel()
 	m := startMembers(t, testserver.Settings(t.TempDir()))[0]

@@ -109,7 +109,7 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 			// There is only one way to write a setting, so that it cannot appear twice.
 			l.fail(origin(file, key), path, errors.New("is written with dots; write it under its section"))
 		case l.find(path) == nil:
-			l.fail(origin(file, key), shownPath(section, known), l.unknown(section))
+			l.fail(origin(file, key), shownPath(section, known), l.unknown(section, known))
 		default:
 			item = yamlfile.Detach(item) // settings may share it, and its variables must be expanded once
 			if at, err := l.env.expandAll(item, l.noteEmptyVariable(file, path)); err != nil {
@@ -256,8 +256,8 @@ func (l *loader) isSection(name string) bool {
 	return slices.ContainsFunc(l.known, func(s setting) bool { return s.section() == name && name != "" })
 }
 
-// unknown returns an error that lists the valid names.
-func (l *loader) unknown(section string) error {
+// unknown returns the error for a key of a section. It lists the valid names.
+func (l *loader) unknown(section, key string) error {
 	var names []string
 	for _, s := range l.known {
 		name := strings.TrimPrefix(s.path, section+".")
@@ -271,7 +271,11 @@ func (l *loader) unknown(section string) error {
 			names = append(names, name)
 		}
 	}
-	return fmt.Errorf("is not a setting; known here: %s", strings.Join(names, ", "))
+	advice := ""
+	if strings.Contains(key, "retention") {
+		advice = "the retention of samples is buckets.retention, as in buckets: {retention: 90d}; "
+	}
+	return fmt.Errorf("is not a setting; %sknown here: %s", advice, strings.Join(names, ", "))
 }
 
 func origin(file string, node *yaml.Node) string { return fmt.Sprintf("%s:%d", file, node.Line) }
