@@ -22,7 +22,7 @@ const (
 // ErrForked is wrapped if the points of the last hour are not one sequence.
 var ErrForked = errors.New("two clusters with the same ID may be writing to the archive")
 
-// Collection is the result of Listing.Collect.
+// Collection is the result of deleting the objects that no kept point needs.
 type Collection struct {
 	// Points is the number of kept points and backups, and Bytes the size of the objects that they name.
 	Points int    `json:"points"`

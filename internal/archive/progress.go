@@ -23,7 +23,7 @@ type Progress struct {
 	Point   uint64    `json:"point"`
 	Bytes   uint64    `json:"bytes"`
 	Written time.Time `json:"written,omitzero"`
-	// Through is that of its Ref, and zero if it is incomplete. Behind counts the shards that it repeats or lacks.
+	// Through is a time before which it has every acknowledged write, or zero. Behind counts the shards that it repeats or lacks.
 	Through time.Time `json:"through,omitzero"`
 	Behind  int       `json:"behind"`
 	// Checked is when the objects of a point were last found in a listing.
@@ -45,7 +45,7 @@ type Progress struct {
 	Uncollected string     `json:"uncollected,omitempty"`
 }
 
-// Losses sum up a Survey.
+// Losses are the lost objects of an archive.
 type Losses struct {
 	// Objects is the number of lost objects, and Example the name of one.
 	Objects int    `json:"objects"`
@@ -88,7 +88,7 @@ type CheckOptions struct {
 	AcceptLoss bool
 }
 
-// CheckReport is the result of such a check.
+// CheckReport is the result of a search for lost objects.
 type CheckReport struct {
 	// Bytes is the size of the objects of all points. Read is how much of that was compared with its hash.
 	Bytes uint64 `json:"bytes"`

@@ -46,7 +46,7 @@ type Archives interface {
 	OriginURL() string
 }
 
-// ArchiveStatus is the response of GET /api/v1/admin/archive.
+// ArchiveStatus is the state of the cluster's archive.
 type ArchiveStatus struct {
 	// URL is that of the cluster's folder, or empty if it has no archive.
 	URL string    `json:"url"`
@@ -67,9 +67,11 @@ type ArchiveStatus struct {
 // RestoreStatus says from where a cluster was restored, and how far that has come.
 type RestoreStatus struct {
 	// From is the URL of the other cluster's folder.
-	From  string   `json:"from"`
-	Point Point    `json:"point"`
-	Hold  bool     `json:"hold"`
+	From  string `json:"from"`
+	Point Point  `json:"point"`
+	// Hold is true until the restore is finished by a command.
+	Hold bool `json:"hold"`
+	// Notes say what the point lacks, and how policies were changed to fit the nodes.
 	Notes []string `json:"notes,omitempty"`
 	// Needed is true while something may have to be read from there.
 	Needed bool `json:"needed"`
@@ -77,6 +79,7 @@ type RestoreStatus struct {
 
 // Point describes a point or a backup.
 type Point struct {
+	// Backup is the backup's name.
 	Backup string `json:"backup,omitempty"`
 	Number uint64 `json:"point"`
 	// ID tells it from a point of another history with the same number.

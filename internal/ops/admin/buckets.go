@@ -15,16 +15,19 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Bucket is one bucket in the response of GET /api/v1/admin/buckets.
+// Bucket is a policy's samples of one span of time.
 type Bucket struct {
-	Bucket   quorate.BucketID `json:"bucket"`
-	Policy   string           `json:"policy"`
-	Start    string           `json:"start"`
-	End      string           `json:"end"`
-	State    string           `json:"state"`
-	Sets     int              `json:"sets"`
-	Sealed   int              `json:"sealed"`
-	Overlays int              `json:"overlays"`
+	Bucket quorate.BucketID `json:"bucket"`
+	Policy string           `json:"policy"`
+	// Start and End (exclusive) bound the times of its samples.
+	Start string `json:"start"`
+	End   string `json:"end"`
+	// State is `planned`, `open`, `sealed` or `dropping`.
+	State string `json:"state"`
+	// Sets counts its shards, Sealed those that are sealed, and Overlays those with an open set for late samples.
+	Sets     int `json:"sets"`
+	Sealed   int `json:"sealed"`
+	Overlays int `json:"overlays"`
 	// Archived counts the sealed sets that an archive has, and Cold those that only an archive has.
 	Archived int `json:"archived"`
 	Cold     int `json:"cold"`
@@ -111,11 +114,15 @@ func (a *bucketAPI) list(r *http.Request) (any, error) {
 type BucketDetails struct {
 	Bucket
 
-	OnDemand bool   `json:"on_demand"`
-	Cut      bool   `json:"cut"`
-	Pending  bool   `json:"pending"`
-	Planned  string `json:"planned"`
-	List     []Set  `json:"set_list"`
+	// OnDemand means that it was created because old samples arrived.
+	OnDemand bool `json:"on_demand"`
+	// Cut means that it ends before the end of its span.
+	Cut bool `json:"cut"`
+	// Pending is true while its opening or its drop waits until all nodes know of it.
+	Pending bool `json:"pending"`
+	// Planned is when it was planned or closed.
+	Planned string `json:"planned"`
+	List    []Set  `json:"set_list"`
 }
 
 func (a *bucketAPI) describeBucket(r *http.Request) (any, error) {
@@ -137,6 +144,13 @@ func (a *bucketAPI) describeBucket(r *http.Request) (any, error) {
 	return nil, quorate.Errorf(quorate.NotFound, "bucket %d does not exist, or is dropped; quorate ctl buckets list shows the numbers", id)
 }
 
+// CutBucket is the result of a cut.
+type CutBucket struct {
+	Policy string `json:"policy"`
+	// At is the time at which the current bucket now ends.
+	At string `json:"at"`
+}
+
 // cut ends the current bucket of a policy early.
 func (a *bucketAPI) cut(r *http.Request) (any, error) {
 	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
@@ -147,10 +161,7 @@ func (a *bucketAPI) cut(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return struct {
-		Policy string `json:"policy"`
-		At     string `json:"at"`
-	}{p.Name, quorate.FormatTime(at)}, nil
+	return CutBucket{p.Name, quorate.FormatTime(at)}, nil
 }
 
 const (

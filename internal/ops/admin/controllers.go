@@ -23,6 +23,7 @@ type Loop struct {
 	Name    string `json:"name"`
 	Paused  bool   `json:"paused"`
 	LastRun string `json:"last_run,omitempty"`
+	// Actions counts the changes that it has made.
 	Actions uint64 `json:"actions"`
 	Error   string `json:"error,omitempty"`
 }
@@ -86,11 +87,11 @@ func planLoops(c *metasvc.Controller) ([]Action, error) {
 	return list, nil
 }
 
-// Action is an action that a loop would take, or the reason why it does not take it, in
-// the response of GET /api/v1/admin/controllers/plan.
+// Action is what a control loop would do, or the reason why it does not.
 type Action struct {
-	Loop    string `json:"loop"`
-	Why     string `json:"why,omitempty"`
+	Loop string `json:"loop"`
+	Why  string `json:"why,omitempty"`
+	// Command is the type of the change to the metadata.
 	Command string `json:"command,omitempty"`
 	Error   string `json:"error,omitempty"`
 }

@@ -7,6 +7,7 @@
 // {"status":"success","data":…}, or "error" with errorType and error. The data
 // are this package's exported types.
 //
-// API has the routes. Each subject has a type of its own, such as tokenAPI, and
-// those that ask other nodes share one inspector.
+// routes.go has the routes. Each subject has a type of its own, such as tokenAPI, and
+// those that ask other nodes share one inspector. The comments of the routes, and of the types
+// that they return, are written for operators: they become docs/admin-api.md.
 package admin

@@ -22,11 +22,11 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Forwarder is one forwarder in the response of GET /api/v1/admin/forwarders.
+// Forwarder sends a tenant's samples to a remote-write endpoint.
 type Forwarder struct {
 	Tenant string `json:"tenant"`
 	Name   string `json:"name"`
-	// Node runs the forwarder. It is empty while no node does.
+	// Node is the node that runs it, or empty while none does.
 	Node string `json:"node"`
 	URL  string `json:"url"`
 	// Position is up to where the endpoint has the samples.

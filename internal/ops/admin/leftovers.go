@@ -12,14 +12,6 @@ import (
 // leftoverAPI lists, keeps and removes the settings that have left the tenants file.
 type leftoverAPI struct{ tenancy registry.Registry }
 
-func (a leftoverAPI) endpoints() endpoints {
-	return endpoints{
-		"GET /api/v1/admin/leftovers":         a.serve(func(context.Context, registry.Whose) error { return nil }),
-		"POST /api/v1/admin/leftovers/keep":   a.serve(a.tenancy.KeepLeftovers),
-		"POST /api/v1/admin/leftovers/remove": a.serve(a.tenancy.RemoveLeftovers),
-	}
-}
-
 // serve returns an endpoint that does something with the selected leftovers, and answers with their list.
 func (a leftoverAPI) serve(do func(context.Context, registry.Whose) error) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {

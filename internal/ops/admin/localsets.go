@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 )
 
-// LocalSet is one set of this node in the response of GET /api/v1/admin/sets.
+// LocalSet is a set that has a replica on this node.
 type LocalSet struct {
 	Set     quorate.ReplicaSetID `json:"set"`
 	Replica quorate.ReplicaID    `json:"replica"`
@@ -20,12 +20,14 @@ type LocalSet struct {
 	Start   string               `json:"start"`
 	End     string               `json:"end"`
 	State   string               `json:"state"`
-	// Base is the set under an overlay. It may have been replaced since.
+	// Base is the set under an overlay, which may have been replaced since. Generation is 0, or for an overlay that of its base
+	// plus one.
 	Base       quorate.ReplicaSetID `json:"base,omitempty"`
 	Generation int                  `json:"generation,omitempty"`
-	// Serving says where samples are read from: log, file or nothing.
+	// Serving says where samples are read from: `log`, `file` or `nothing`.
 	Serving string `json:"serving"`
-	Broken  string `json:"broken,omitempty"`
+	// Broken says why the replica does not work.
+	Broken string `json:"broken,omitempty"`
 	// The following fields are for sets that run on their log.
 	Leader        bool   `json:"leader"`
 	AppliedIndex  uint64 `json:"applied_index,omitempty"`
@@ -64,8 +66,11 @@ func describeSet(s lifecycle.SetStatus) LocalSet {
 
 // Flushed is the result of a flush.
 type Flushed struct {
-	Sets    int     `json:"sets"`
-	Bytes   int64   `json:"bytes"`
+	// Sets counts the replicas that had unflushed data.
+	Sets int `json:"sets"`
+	// Bytes is the memory that the unflushed samples used, not the size of the files.
+	Bytes int64 `json:"bytes"`
+	// Seconds is how long the flush took.
 	Seconds float64 `json:"seconds"`
 }
 

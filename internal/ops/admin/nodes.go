@@ -13,36 +13,45 @@ import (
 // HeardUnknown is the value of Heard if no metadata leader can be asked.
 const HeardUnknown = "unknown"
 
-// Node is one node in the response of GET /api/v1/admin/nodes.
+// Node is a node of the cluster. The fields from `leads` on come from its last heartbeat, if the metadata leader has one.
 type Node struct {
-	Name        string `json:"name"`
+	Name string `json:"name"`
+	// Incarnation tells it from an earlier node with the same name.
 	Incarnation string `json:"incarnation"`
 	Number      uint64 `json:"number"`
-	State       string `json:"state"`
-	Roles       string `json:"roles"`
-	Zone        string `json:"zone"`
-	Address     string `json:"address"`
-	// Meta is the node's role in the metadata group: leader, voter, or joining.
-	Meta     string `json:"meta,omitempty"`
-	Replicas int    `json:"replicas"`
+	// State is `active`, `draining` or `removed`.
+	State string `json:"state"`
+	// Roles are some of `meta`, `data` and `gateway`, with commas between them.
+	Roles string `json:"roles"`
+	Zone  string `json:"zone"`
+	// Address is where other nodes reach it. Clients use another one.
+	Address string `json:"address"`
+	// Meta is its role in the metadata group: `leader`, `voter` or `joining`.
+	Meta string `json:"meta,omitempty"`
+	// Replicas counts its replicas of sets.
+	Replicas int `json:"replicas"`
 	// Formats are the formats of stored data that the node agrees to.
 	Formats string `json:"formats"`
-	// The metadata leader knows the following fields from heartbeats. They are missing
-	// if it has received none, except Heard: it then says for how long there was none,
-	// or is unknown if no leader can be asked.
-	Leads     *int   `json:"leads,omitempty"`
-	Heard     string `json:"heard,omitempty"`
+	// Leads counts the sets that it leads.
+	Leads *int `json:"leads,omitempty"`
+	// Heard is the age of the heartbeat, such as `500ms ago`. Without one, it is a text like `not for 12s`, or `unknown` if no leader
+	// can be asked.
+	Heard string `json:"heard,omitempty"`
+	// FreeBytes is the free space in the file system of its data directory.
 	FreeBytes uint64 `json:"free_bytes,omitempty"`
-	Space     string `json:"space,omitempty"`
-	// HeardAt is when the last heartbeat came. With it came what follows, unless the node is
-	// of an earlier version: the samples that the node takes from clients, which part of its
-	// processors' time it uses (0 to 1), its resident memory, and the size of its disk.
-	HeardAt         time.Time `json:"heard_at,omitzero"`
-	WritesPerSecond *float64  `json:"writes_per_second,omitempty"`
-	CPU             *float64  `json:"cpu,omitempty"`
-	MemoryBytes     uint64    `json:"memory_bytes,omitempty"`
-	DiskBytes       uint64    `json:"disk_bytes,omitempty"`
-	// Version is that of the node's program, as of its last heartbeat.
+	// Space is `ample`, `low`, `full` or `exhausted`.
+	Space string `json:"space,omitempty"`
+	// HeardAt is when the heartbeat came.
+	HeardAt time.Time `json:"heard_at,omitzero"`
+	// WritesPerSecond counts the samples that it takes from clients, not their requests.
+	WritesPerSecond *float64 `json:"writes_per_second,omitempty"`
+	// CPU is the used part of its processors' time, from 0 to 1.
+	CPU *float64 `json:"cpu,omitempty"`
+	// MemoryBytes is the resident memory that the process uses now. It is not the limit that the setting `memory_bytes` gives.
+	MemoryBytes uint64 `json:"memory_bytes,omitempty"`
+	// DiskBytes is the total size of that file system, not the space that Quorate uses.
+	DiskBytes uint64 `json:"disk_bytes,omitempty"`
+	// Version is the version of Quorate that it runs.
 	Version string `json:"version,omitempty"`
 }
 
@@ -132,10 +141,11 @@ type NodeDetails struct {
 	// MapVersion is the version of the node's map. MapBehind is how much older it is
 	// than the map of the responding node. Clock is how far the node's clock was ahead
 	// when its last heartbeat arrived. All are missing if there was no heartbeat.
-	MapVersion uint64    `json:"map_version,omitempty"`
-	MapBehind  uint64    `json:"map_behind,omitempty"`
-	Clock      string    `json:"clock_ahead,omitempty"`
-	Sets       []Replica `json:"sets"`
+	MapVersion uint64 `json:"map_version,omitempty"`
+	MapBehind  uint64 `json:"map_behind,omitempty"`
+	Clock      string `json:"clock_ahead,omitempty"`
+	// Sets are its replicas.
+	Sets []Replica `json:"sets"`
 }
 
 func (a *nodeAPI) describeNode(r *http.Request) (any, error) {
@@ -163,13 +173,13 @@ func (a *nodeAPI) describeNode(r *http.Request) (any, error) {
 	return d, nil
 }
 
-// ChangedNode is the response to a change of a node's state: the number of its
-// replicas, and how many of them must wait, because no other node can take them.
+// ChangedNode is a node after a change of its state.
 type ChangedNode struct {
-	Node     string `json:"node"`
-	State    string `json:"state"`
-	Replicas int    `json:"replicas"`
-	Waiting  int    `json:"waiting"`
+	Node  string `json:"node"`
+	State string `json:"state"`
+	// Replicas counts its replicas, and Waiting those that must wait because no other node can take them.
+	Replicas int `json:"replicas"`
+	Waiting  int `json:"waiting"`
 }
 
 // stranded reports whether no node can take a set's replica in place of a member.
@@ -203,7 +213,7 @@ func (a *nodeAPI) changeNode(change func(*metasvc.Client, context.Context, quora
 	}
 }
 
-// Format is the format of the cluster's stored data, as GET /api/v1/admin/format shows it.
+// Format is the format of the cluster's stored data.
 type Format struct {
 	// Active is the format in use.
 	Active quorate.Format `json:"active"`

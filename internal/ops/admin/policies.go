@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// Policy is one policy in the response of GET /api/v1/admin/policies.
+// Policy says how its tenants' samples are divided, replicated and kept. The settings `buckets.*` explain its values.
 type Policy struct {
 	ID          quorate.PolicyID `json:"id"`
 	Name        string           `json:"name"`
@@ -26,7 +26,8 @@ type Policy struct {
 	LateWindow  string           `json:"late_window"`
 	Retention   string           `json:"retention"`
 	FutureBound string           `json:"future_bound"`
-	Zones       []string         `json:"zones"`
+	// Zones are those in which replicas may be. None means any.
+	Zones []string `json:"zones"`
 	// AutoShards means that Shards, the number for a new bucket, follows the data nodes.
 	AutoShards bool `json:"auto_shards"`
 	// LocalFor is empty if the nodes keep all buckets.
@@ -72,7 +73,8 @@ type PolicyDetails struct {
 	Policy
 
 	// Horizon is the end of the newest bucket that retention has dropped.
-	Horizon string   `json:"horizon,omitempty"`
+	Horizon string `json:"horizon,omitempty"`
+	// Tenants counts the tenants under it.
 	Tenants int      `json:"tenants"`
 	Buckets []Bucket `json:"buckets"`
 	// Shortening says what the parameter retention would delete, if it is shorter.

@@ -29,8 +29,9 @@ type Repaired struct {
 	Set quorate.ReplicaSetID `json:"set"`
 	// Removed is the replaced replica, or 0 if the set lacked one.
 	Removed quorate.ReplicaID `json:"removed,omitempty"`
-	Added   quorate.ReplicaID `json:"added"`
-	Node    string            `json:"node"`
+	// Added is the new replica, and Node its node.
+	Added quorate.ReplicaID `json:"added"`
+	Node  string            `json:"node"`
 }
 
 // memberAPI changes the members and the leader of a set.
@@ -229,6 +230,13 @@ func (a *memberAPI) membersChanged(id quorate.ReplicaSetID, add quorate.NodeID, 
 	return adds || !slices.ContainsFunc(set.Left, func(m metasvc.Member) bool { return m.Replica == remove }), nil
 }
 
+// BegunChange is a change of a set's members that has begun.
+type BegunChange struct {
+	Set quorate.ReplicaSetID `json:"set"`
+	// Intent is the ID of the change, as the details of the set show it.
+	Intent metasvc.IntentID `json:"intent"`
+}
+
 // members adds a replica to a set, removes one, or does both.
 func (a *memberAPI) members(r *http.Request) (any, error) {
 	set, err := parseNumber[quorate.ReplicaSetID](r, "set")
@@ -252,10 +260,7 @@ func (a *memberAPI) members(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return struct {
-		Set    quorate.ReplicaSetID `json:"set"`
-		Intent metasvc.IntentID     `json:"intent"`
-	}{set, intent}, nil
+	return BegunChange{set, intent}, nil
 }
 
 // beginIfFits begins a change of members, unless the new replica would overfill its node.
@@ -292,7 +297,7 @@ func (a *memberAPI) checkFit(ctx context.Context, set quorate.ReplicaSetID, to q
 // transferTimeout bounds the transfer of a set's leadership.
 const transferTimeout = 15 * time.Second
 
-// Transferred is the response of POST /api/v1/admin/sets/transfer.
+// Transferred is the result of a transfer of leadership.
 type Transferred struct {
 	Set     quorate.ReplicaSetID `json:"set"`
 	Replica quorate.ReplicaID    `json:"replica"`

@@ -22,7 +22,7 @@ import (
 type ReplicaStatus struct {
 	Set     quorate.ReplicaSetID `json:"set"`
 	Replica quorate.ReplicaID    `json:"replica"`
-	// Serving says where samples are read from: log, file or nothing.
+	// Serving says where samples are read from: `log`, `file` or `nothing`. It is `unknown` if the node does not answer.
 	Serving string `json:"serving"`
 	// Remote means that it reads a file from an archive.
 	Remote bool `json:"remote,omitempty"`
@@ -44,8 +44,9 @@ type ReplicaStatus struct {
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	// Differs means that the replica's own samples are not those that its set was sealed
 	// with, or that a file is damaged. The node replaces them.
-	Differs bool   `json:"differs,omitempty"`
-	Broken  string `json:"broken,omitempty"`
+	Differs bool `json:"differs,omitempty"`
+	// Broken says why the replica does not work.
+	Broken string `json:"broken,omitempty"`
 }
 
 func replicaStatusOf(s lifecycle.SetStatus) ReplicaStatus {
@@ -81,7 +82,7 @@ func (in *inspector) replicaStatuses(request *nodeproto.InspectRequest) []Replic
 	return list
 }
 
-// Replica is one replica in the response of GET /api/v1/admin/replicas.
+// Replica is one node's copy of a set.
 type Replica struct {
 	ReplicaStatus
 
@@ -90,9 +91,8 @@ type Replica struct {
 	Shard  int              `json:"shard"`
 	// State is the state of the set.
 	State string `json:"state"`
-	// Role is voter or learner for a replica that runs on its log, copy for a replica
-	// of a sealed set, joining for one that is not there yet, and left for a removed
-	// one whose files are not moved away yet.
+	// Role is `voter` or `learner` for a replica that runs on its log, `copy` for a replica of a sealed set, `joining` for one that
+	// is not there yet, and `left` for a removed one whose files are not moved away yet.
 	Role string `json:"role"`
 	// Lag is how many log entries the replica lacks that its leader has applied. It is
 	// missing if that is unknown.

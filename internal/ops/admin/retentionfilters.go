@@ -28,13 +28,13 @@ type RetentionRules struct {
 	Filters   []string `json:"retention_filters"`
 }
 
-// RetentionState is the response of GET /api/v1/admin/retention.
+// RetentionState is a tenant's retention, with what it hides.
 type RetentionState struct {
 	Tenant string `json:"tenant"`
 	RetentionRules
 
-	// Before is what the last change has replaced. All that it has hidden is stored until GraceEnds,
-	// which is empty once that is over.
+	// Before is what the last change has replaced, and Changed the time of that change. All that it has hidden is stored until
+	// GraceEnds, which is empty once that is over.
 	Before    *RetentionRules `json:"before,omitempty"`
 	Changed   string          `json:"changed,omitempty"`
 	GraceEnds string          `json:"grace_ends,omitempty"`
@@ -42,7 +42,8 @@ type RetentionState struct {
 	Policy *PolicyChange `json:"policy_change,omitempty"`
 	// Hidden has expired, and is still stored. It is nil if it cannot be counted.
 	Hidden *cardinality.Cost `json:"hidden,omitempty"`
-	// These count the buckets in which a retention has run out; see retention.Status.
+	// BucketsInGrace counts the buckets whose expired series wait for the end of a grace. BucketsDue are past it, and wait for
+	// their purge. BucketsPurged have no expired series left.
 	BucketsInGrace int `json:"buckets_in_grace"`
 	BucketsDue     int `json:"buckets_due"`
 	BucketsPurged  int `json:"buckets_purged"`
@@ -89,7 +90,7 @@ type RetentionChange struct {
 	Restores *cardinality.Cost `json:"restores,omitempty"`
 	// Effect is the whole report. Only a preview has it.
 	Effect *retentionreport.Report `json:"effect,omitempty"`
-	// GraceEnds is until when the hidden series stay stored. Before format 14, only a tenant with filters has a grace.
+	// GraceEnds is until when the hidden series stay stored. In formats below 14, only a tenant with filters has a grace.
 	GraceEnds string `json:"grace_ends,omitempty"`
 }
 
@@ -102,17 +103,6 @@ type retentionAPI struct {
 	reports     retentionreport.Reporter
 	multiTenant bool
 	now         func() time.Time
-}
-
-func (a *retentionAPI) endpoints() endpoints {
-	return endpoints{
-		"GET /api/v1/admin/retention":            readOnly(a.show, "add", "remove", "replace", "retention", "undo"),
-		"GET /api/v1/admin/retention/preview":    a.servePreview,
-		"POST /api/v1/admin/retention":           a.change,
-		"GET /api/v1/admin/retention/end-grace":  a.previewGraceEnd,
-		"POST /api/v1/admin/retention/end-grace": a.endGrace,
-		"POST /api/v1/admin/retention/confirm":   a.confirm,
-	}
 }
 
 var errNoTenant = quorate.Errorf(quorate.Invalid, "multi-tenancy is on, so name the tenant: tenant=NAME, or --tenant in ctl")

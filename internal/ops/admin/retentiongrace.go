@@ -138,7 +138,7 @@ func (a *retentionAPI) endGrace(r *http.Request) (any, error) {
 	return warned{end, a.leftRetentions(g)}, nil
 }
 
-// Confirmed is the response of POST /api/v1/admin/retention/confirm. It names those that had an unconfirmed change.
+// Confirmed names the tenants and policies that had an unconfirmed change.
 type Confirmed struct {
 	Tenants  []string `json:"tenants"`
 	Policies []string `json:"policies"`

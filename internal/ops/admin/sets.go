@@ -14,19 +14,25 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Set is one set of the cluster in the response of GET /api/v1/admin/cluster/sets.
+// Set is one shard of a bucket.
 type Set struct {
-	Set     quorate.ReplicaSetID `json:"set"`
-	Bucket  quorate.BucketID     `json:"bucket"`
-	Shard   int                  `json:"shard"`
-	Start   string               `json:"start"`
-	End     string               `json:"end"`
-	State   string               `json:"state"`
-	Base    quorate.ReplicaSetID `json:"base,omitempty"`
-	Members []string             `json:"members"`
-	Leader  string               `json:"leader,omitempty"`
-	Change  string               `json:"change,omitempty"`
-	Broken  []string             `json:"broken"`
+	Set    quorate.ReplicaSetID `json:"set"`
+	Bucket quorate.BucketID     `json:"bucket"`
+	Shard  int                  `json:"shard"`
+	// Start and End (exclusive) bound the times of its samples.
+	Start string `json:"start"`
+	End   string `json:"end"`
+	// State is `forming`, `open`, `sealed`, `disputed` or `dropping`.
+	State string `json:"state"`
+	// Base is the set under an overlay.
+	Base quorate.ReplicaSetID `json:"base,omitempty"`
+	// Members are its replicas, each as number and node: `35@node-1`. Leader is one of them.
+	Members []string `json:"members"`
+	Leader  string   `json:"leader,omitempty"`
+	// Change describes the change in progress.
+	Change string `json:"change,omitempty"`
+	// Broken are the replicas that do not work, each with the reason.
+	Broken []string `json:"broken"`
 	// Cold means that only an archive has the set's file.
 	Cold bool `json:"cold,omitempty"`
 }
@@ -117,8 +123,7 @@ func describeChange(c metasvc.MemberChange) (text string) {
 	return text
 }
 
-// MeasuredSet is one set in the response of GET /api/v1/admin/cluster/sets?detail=1. Values
-// that nobody knows are missing.
+// MeasuredSet is a set with its sizes. Values that nobody knows are missing.
 type MeasuredSet struct {
 	Set
 
@@ -205,19 +210,24 @@ func (s *MeasuredSet) add(r *Replica) {
 type SetDetails struct {
 	Set
 
-	Policy        string                `json:"policy,omitempty"`
+	Policy string `json:"policy,omitempty"`
+	// Generation is 0, or for an overlay that of its base plus one.
 	Generation    int                   `json:"generation"`
 	BoundsVersion quorate.BoundsVersion `json:"bounds_version"`
 	Term          uint64                `json:"term,omitempty"`
-	Pending       bool                  `json:"pending"`
-	SealAsked     bool                  `json:"seal_asked"`
-	Intent        *Intent               `json:"intent,omitempty"`
-	LastIntent    *Intent               `json:"last_intent,omitempty"`
-	Formed        []quorate.ReplicaID   `json:"formed"`
-	Sealed        *Seal                 `json:"sealed,omitempty"`
-	Reports       []SealReport          `json:"seal_reports,omitempty"`
-	Deletions     int                   `json:"deletions"`
-	Replicas      []Replica             `json:"replicas"`
+	// Pending is true while a change waits until all nodes know of it.
+	Pending bool `json:"pending"`
+	// SealAsked means that its seal was requested before it was due.
+	SealAsked  bool    `json:"seal_asked"`
+	Intent     *Intent `json:"intent,omitempty"`
+	LastIntent *Intent `json:"last_intent,omitempty"`
+	// Formed are the members that have files of the set.
+	Formed  []quorate.ReplicaID `json:"formed"`
+	Sealed  *Seal               `json:"sealed,omitempty"`
+	Reports []SealReport        `json:"seal_reports,omitempty"`
+	// Deletions counts the deletions that the metadata record for it.
+	Deletions int       `json:"deletions"`
+	Replicas  []Replica `json:"replicas"`
 }
 
 // Intent is a structural change, in progress or complete.
@@ -232,8 +242,11 @@ type Intent struct {
 
 // Seal describes a set's seal.
 type Seal struct {
-	Index    uint64 `json:"index"`
-	Voters   int    `json:"voters"`
+	// Index is the position of the seal in the set's log.
+	Index uint64 `json:"index"`
+	// Voters counts the members that the set had then.
+	Voters int `json:"voters"`
+	// Checksum is that of the samples, and File the hash of the sealed file.
 	Checksum string `json:"checksum"`
 	File     string `json:"file"`
 	Bytes    uint64 `json:"bytes"`
@@ -246,7 +259,8 @@ type SealReport struct {
 	Replica  quorate.ReplicaID `json:"replica"`
 	Index    uint64            `json:"index"`
 	Checksum string            `json:"checksum"`
-	Built    bool              `json:"built"`
+	// Built means that the replica has built the sealed file.
+	Built bool `json:"built"`
 }
 
 func (a *setAPI) describeSet(r *http.Request) (any, error) {

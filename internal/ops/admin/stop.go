@@ -23,7 +23,7 @@ const (
 	mayStopTimeout = 5 * askTimeout
 )
 
-// StopVerdict is the response of /api/v1/admin/nodes/ok-to-stop.
+// StopVerdict says whether a node may stop.
 type StopVerdict struct {
 	Node string `json:"node"`
 	// OK means that nothing becomes unavailable if the node stops.

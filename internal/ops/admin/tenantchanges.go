@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// ChangedTenant is the response to a change of a tenant.
+// ChangedTenant is a tenant after a change.
 type ChangedTenant struct {
 	Tenant
 

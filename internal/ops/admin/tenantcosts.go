@@ -32,7 +32,8 @@ type TenantCost struct {
 	ActiveSeries     int     `json:"active_series"`
 	// LabelSets has the active series of its label sets that have a limit, by selector.
 	LabelSets map[string]int `json:"series_per_label_set,omitempty"`
-	// MemoryBytes and DiskBytes are of all replicas together.
+	// MemoryBytes and DiskBytes are of all replicas together. New samples count as memory until a flush, because DiskBytes leaves
+	// out the logs.
 	MemoryBytes      int64   `json:"memory_bytes"`
 	DiskBytes        int64   `json:"disk_bytes"`
 	QueriesPerSecond float64 `json:"queries_per_second"`

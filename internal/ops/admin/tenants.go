@@ -19,18 +19,19 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Tenant is one tenant in the response of GET /api/v1/admin/tenants.
+// Tenant is a tenant with its policy.
 type Tenant struct {
-	ID        quorate.TenantID `json:"id"`
-	Name      string           `json:"name"`
-	Policy    string           `json:"policy"`
-	Retention string           `json:"retention,omitempty"`
-	Aliases   []string         `json:"aliases,omitempty"`
-	Created   string           `json:"created"`
+	ID     quorate.TenantID `json:"id"`
+	Name   string           `json:"name"`
+	Policy string           `json:"policy"`
+	// Retention is its own one. Without it, the policy's applies.
+	Retention string `json:"retention,omitempty"`
+	// Aliases are its earlier names, which still lead to it.
+	Aliases []string `json:"aliases,omitempty"`
+	Created string   `json:"created"`
 	// RetentionFilters replace the retention for the series that they match.
 	RetentionFilters []string `json:"retention_filters,omitempty"`
-	// State is active, deleted, or removing: a deleted tenant can be recovered, until the
-	// removal of its samples begins.
+	// State is `active`, `deleted` or `removing`. A deleted tenant can be recovered until the removal of its samples begins.
 	State string `json:"state"`
 	// Deleted is when the tenant was deleted.
 	Deleted string `json:"deleted,omitempty"`
@@ -104,7 +105,7 @@ type TenantUse struct {
 	Limits UseLimits `json:"limits"`
 }
 
-// UseLimits are the limits of a TenantUse. 0 means that there is none.
+// UseLimits are a tenant's limits of active series and of samples per second. 0 means that there is none.
 type UseLimits struct {
 	Series           int     `json:"series,omitempty"`
 	SamplesPerSecond float64 `json:"samples_per_second,omitempty"`
@@ -157,7 +158,8 @@ type TenantDetails struct {
 // Placement is the policy that applies to a tenant's samples from a time on.
 type Placement struct {
 	Policy string `json:"policy"`
-	From   string `json:"from"`
+	// From is a time, or `the beginning`.
+	From string `json:"from"`
 }
 
 func (a *tenantAPI) describeTenant(r *http.Request) (any, error) {
@@ -184,6 +186,14 @@ func (a *tenantAPI) describeTenant(r *http.Request) (any, error) {
 		d.Effects, warnings = a.retention.effectsOfTenant(r.Context(), t, retention)
 	}
 	return warned{d, warnings}, nil
+}
+
+// TenantRetention is a tenant's own retention after a change.
+type TenantRetention struct {
+	Tenant    string `json:"tenant"`
+	Retention string `json:"retention"`
+	// Warning says why the retention has no effect.
+	Warning string `json:"warning,omitempty"`
 }
 
 // setRetention sets the retention of one tenant, if it is shorter than its policy's. 0s
@@ -217,14 +227,10 @@ func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 		return nil, err
 	}
 	tenant.Retention = retention
-	return warned{struct {
-		Tenant    string `json:"tenant"`
-		Retention string `json:"retention"`
-		Warning   string `json:"warning,omitempty"`
-	}{name, model.Duration(retention).String(), a.tenancy.RetentionWarning(tenant)}, warnings}, nil
+	return warned{TenantRetention{name, model.Duration(retention).String(), a.tenancy.RetentionWarning(tenant)}, warnings}, nil
 }
 
-// Pair is one HA cluster of Prometheus servers in the response of GET /api/v1/admin/pairs.
+// Pair is an HA cluster of Prometheus servers.
 type Pair struct {
 	Tenant  string `json:"tenant"`
 	Cluster string `json:"cluster"`

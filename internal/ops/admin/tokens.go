@@ -20,10 +20,10 @@ import (
 // secretBytes is the number of random bytes in a token's secret.
 const secretBytes = 32
 
-// Token is one token in the response of GET /api/v1/admin/tokens.
+// Token is an access token, without its secret.
 type Token struct {
 	Name string `json:"name"`
-	// Scopes are read, write and admin, or some of them.
+	// Scopes are some of `read`, `write` and `admin`.
 	Scopes []string `json:"scopes"`
 	// AllTenants means that the token is for all tenants; Tenants is then empty.
 	AllTenants bool     `json:"all_tenants"`
@@ -38,7 +38,7 @@ type Token struct {
 	File string `json:"file,omitempty"`
 }
 
-// CreatedToken is the response to the creation of a token.
+// CreatedToken is a new token.
 type CreatedToken struct {
 	Token
 

@@ -16,12 +16,13 @@ const usualWindow = 3 * time.Hour
 
 // Vitals are how the whole cluster has done.
 type Vitals struct {
+	// Start is the time of the first value.
 	Start time.Time `json:"start"`
 	// Step is the time between two values, in seconds.
 	Step int `json:"step"`
-	// Series are samples written and refused, queries, and failed requests, each per second; the
-	// time in seconds within which 99 % of writes and queries were done on the slowest node;
-	// which part of the fullest disk is in use; and how many sets lack a replica. Null means that nothing is known.
+	// Series has a value for each step, or null if nothing is known. `written` and `refused` are samples per second. `queries` and
+	// `failed` are requests per second. `write_p99` and `query_p99` are seconds, on the slowest node. `disk` is the used part of
+	// the fullest disk. `short` counts the sets that lack a replica.
 	Series map[string]vitals.Series `json:"series"`
 	// Missing are nodes that did not answer.
 	Missing []string `json:"missing,omitempty"`

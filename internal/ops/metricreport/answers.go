@@ -66,7 +66,7 @@ type Use struct {
 	// Exports include those that are also Scans.
 	Exports    int64     `json:"exports"`
 	LastExport time.Time `json:"last_export,omitzero"`
-	// Scans are requests about no particular metric, such as {job="a"}, or with __ignore_usage__.
+	// Scans are requests about no particular metric, such as `{job="a"}`, or with `__ignore_usage__`.
 	// Each forwarder that sends the metric without naming it counts as one.
 	Scans    int64     `json:"scans"`
 	LastScan time.Time `json:"last_scan,omitzero"`

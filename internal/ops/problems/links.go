@@ -15,7 +15,7 @@ import (
 type Link struct {
 	From string `json:"from"`
 	To   string `json:"to"`
-	// Fault is the name of a links.Fault.
+	// Fault says how it is broken, such as `refused`, `no_answer` or `requests_slow`.
 	Fault string `json:"fault"`
 	// Bypassed means that a third node carries its traffic.
 	Bypassed bool `json:"bypassed"`

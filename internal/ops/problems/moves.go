@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/internal/base/sizetext"
 )
 
-// Move is a replica that the cluster still has to move or add. GET /api/v1/admin/moves lists them.
+// Move is a replica that the cluster still has to move or add.
 type Move struct {
 	Set quorate.ReplicaSetID `json:"set"`
-	// Reason is repair, overlay, replicas, drain, zones, space or load.
+	// Reason is `repair`, `overlay`, `replicas`, `drain`, `zones`, `space` or `load`.
 	Reason string `json:"reason"`
 	// From and To are the names of nodes. From is empty for an added replica, and To until a node is chosen.
 	From string `json:"from,omitempty"`

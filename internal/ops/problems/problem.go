@@ -47,8 +47,9 @@ func namesSilent(id string) bool {
 // Problem is one thing that is wrong.
 type Problem struct {
 	// ID is the same as long as the problem lasts, on all nodes.
-	ID    string `json:"id"`
-	Level Level  `json:"level"`
+	ID string `json:"id"`
+	// Level is `broken` (users are affected), `attention` (somebody has to act), `mending` (the cluster repairs it) or `note`.
+	Level Level `json:"level"`
 	// What says what is wrong, in a few words.
 	What string `json:"what"`
 	// Effect says what users notice.

@@ -18,7 +18,7 @@ const maxEvents = 500
 // Event is something that has changed in the cluster.
 type Event struct {
 	At time.Time `json:"at"`
-	// Kind is begun or ended for a problem, and changed for all else.
+	// Kind is `begun` or `ended` for a problem, and `changed` for all else.
 	Kind string `json:"kind"`
 	Text string `json:"text"`
 	// Problem is the ID of the problem, or empty.

@@ -93,7 +93,7 @@ type Set struct {
 	End    int64  `json:"end"`
 	State  string `json:"state"`
 	Action string `json:"action"`
-	// Source names the node whose replica is used, or is SourceArchive or "".
+	// Source names the node whose replica is used, or is `(archive)` or empty.
 	Source string `json:"source"`
 	// NewestSample is the time (ms) of the source's newest sample, or nil if there is none
 	// or it was not read.

@@ -26,7 +26,7 @@ const (
 	allTimes = 20 * 365 * day
 )
 
-// Identity tells readers apart. Its fields are those of a metricreport.User.
+// Identity tells readers apart. Its fields are those of a metric's user.
 type Identity struct {
 	Kind    string `json:"kind"`
 	Text    string `json:"text"`

@@ -45,7 +45,7 @@ func (c Change) check() error {
 	return nil
 }
 
-// Advice describes a Change. Its texts are whole sentences.
+// Advice describes a change of a metric. Its texts are whole sentences.
 type Advice struct {
 	Summary string `json:"summary"`
 	// Retention is the new one of the metric. It is empty for a drop.

@@ -14,7 +14,7 @@ type Excess struct {
 	Value float64 `json:"value"`
 	// PerSecond is how many samples are refused.
 	PerSecond float64 `json:"samples_per_second"`
-	// Since is when this began. Pauses up to MaxPause belong to it.
+	// Since is when this began. Pauses of up to five minutes belong to it.
 	Since time.Time `json:"since"`
 	// Last is when the last sample was rejected.
 	Last time.Time `json:"last"`

@@ -34,7 +34,7 @@ type Running struct {
 	ID     string `json:"id"`
 	Node   string `json:"node"`
 	Tenant string `json:"tenant"`
-	// Query is the text, shortened by Cut.
+	// Query is the text. A long one is shortened.
 	Query string    `json:"query"`
 	Start time.Time `json:"start"`
 	End   time.Time `json:"end"`
