@@ -287,12 +287,34 @@ func (t *routeTable) serveRights(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": rights}) // fails only if the client is gone
 }
 
-// adminRoutes returns the endpoints for operators.
-func (t *routeTable) adminRoutes() []route {
+// operationMux serves the endpoints of package admin, and reloads.
+func (t *routeTable) operationMux() *http.ServeMux {
 	own := http.NewServeMux()
 	t.operation.Register(own)
+
+	// POST, PUT /-/reload
+	// [Reloads](operations.md#reload) this node's configuration. After an error, the status is 500, and nothing has changed.
+	// Section: This process
+	// Answer: plain text that names the changed settings, and those that need a restart.
 	own.HandleFunc("POST /-/reload", t.reload)
 	own.HandleFunc("PUT /-/reload", t.reload)
+	return own
+}
+
+// adminRoutes returns the endpoints for operators. The comments that begin with a method and a path
+// go into docs/admin-api.md.
+func (t *routeTable) adminRoutes() []route {
+	own := t.operationMux()
+
+	// GET /api/v1/admin/queries
+	// Lists the unfinished queries of this node.
+	// Section: Queries
+	// Answer: []promql.activeQueryJSON
+
+	// DELETE /api/v1/admin/queries/{id}
+	// Cancels a query of this node, and returns it.
+	// Section: Queries
+	// Answer: promql.activeQueryJSON
 	queries := t.handlers.Load().queries.QueriesHandler("/admin/queries")
 	routes := []route{
 		{pattern: "/-/reload", need: access.AdminCluster, handler: own},
@@ -301,6 +323,23 @@ func (t *routeTable) adminRoutes() []route {
 		{pattern: promql.Prefix + "/admin/queries/", need: access.AdminCluster, handler: queries},
 	}
 	routes = unfiltered(routes)
+
+	// POST, PUT /api/v1/admin/tsdb/delete_series
+	// [Deletes samples](api.md#delete-series) of the request's tenant, and waits for that.
+	//   - match[] (required, repeatable): a selector.
+	//   - start, end: the times of the first and the last deleted sample (default: no limit).
+	// Section: Deleting series
+	// Answer: an empty 204.
+
+	// POST, PUT /api/v1/admin/tsdb/clean_tombstones
+	// Frees the disk space of the tenant's deleted samples, and waits for that.
+	// Section: Deleting series
+	// Answer: an empty 204.
+
+	// POST, PUT /api/v1/admin/tsdb/snapshot
+	// Prometheus has this route, but Quorate makes no snapshots. Use [backups](backup.md) or an [export](export.md).
+	// Section: Deleting series
+	// Answer: always a 404.
 	deletions := t.handlers.Load().queries.AdminHandler()
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.Delete, handler: deletions, confinable: true})
@@ -320,7 +359,17 @@ func (t *routeTable) adminHandler() *http.ServeMux {
 	for _, r := range t.adminRoutes() {
 		mux.Handle(r.pattern, control.RejectConfined(control.Trusted(r.handler)))
 	}
+
+	// GET /
+	// Names the node, its version and the address of `http.listen`.
+	// Section: This process
+	// Answer: plain text.
 	mux.HandleFunc("GET /{$}", t.serveAdminFrontPage)
+
+	// GET /debug/pprof/
+	// Lists Go's profiles. They are below this path, such as `heap` or `profile?seconds=30`, for `go tool pprof`.
+	// Section: This process
+	// Answer: an HTML page.
 	for path, profile := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
