@@ -20,7 +20,7 @@ func TestTheTutorialWorksAsPasted(t *testing.T) {
 	if !inOwnNetwork(t, "QUORATE_PROMETHEUS="+prometheus, "QUORATE_PROMTOOL="+promtool) {
 		return
 	}
-	steps := readTutorial(t)
+	steps := readSteps(t, "docs/tutorial.md")
 	sh := startShell(t, map[string]string{"quorate": buildQuorate(t), "prometheus": prometheus, "promtool": promtool})
 	for _, step := range steps {
 		step.run(t, sh)
@@ -60,16 +60,17 @@ var (
 	readOnly = regexp.MustCompile(`^((quorate ctl (ready|status|archive status)|promtool query [^;&|\n]+)\n)+$`)
 )
 
-func readTutorial(t *testing.T) (steps []tutorialStep) {
+// readSteps returns the commands of a page with their output.
+func readSteps(t *testing.T, file string) (steps []tutorialStep) {
 	t.Helper()
-	content, err := os.ReadFile("../docs/tutorial.md")
+	content, err := os.ReadFile("../" + file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	page := string(content)
 	for _, at := range tutorialBlocks.FindAllStringSubmatchIndex(page, -1) {
 		step := tutorialStep{
-			place:    fmt.Sprintf("docs/tutorial.md:%d", 1+strings.Count(page[:at[4]], "\n")),
+			place:    fmt.Sprintf("%s:%d", file, 1+strings.Count(page[:at[4]], "\n")),
 			commands: page[at[4]:at[5]],
 			repeat:   strings.Contains(page[at[2]:at[3]], "Repeat "),
 		}
@@ -82,7 +83,7 @@ func readTutorial(t *testing.T) (steps []tutorialStep) {
 		steps = append(steps, step)
 	}
 	if rest := tutorialBlocks.ReplaceAllString(page, ""); len(steps) == 0 || strings.Contains(rest, "```") || strings.Contains(rest, "\n    ") {
-		t.Fatalf("the tutorial must have sh blocks, their output in text blocks, and no other code:\n%s", rest)
+		t.Fatalf("%s must have sh blocks, their output in text blocks, and no other code:\n%s", file, rest)
 	}
 	return steps
 }
@@ -93,7 +94,8 @@ var varying = []struct {
 	mask    string
 }{
 	{regexp.MustCompile(`@\[[\d.]+\]`), "@[TIME]"},
-	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\dZ?`), "TIME"},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+Z|Z)?`), "TIME"},
+	{regexp.MustCompile(`qrt_[^"\s]+`), "SECRET"},
 	{regexp.MustCompile(`(TIME,? \(?)([\d.]+(ms|s|m))+`), "${1}AGE"},
 	{regexp.MustCompile(`file:///\S*/quorate-tutorial/`), "file:///DIR/quorate-tutorial/"},
 	{regexp.MustCompile(`\b[0-9a-f]{32}\b`), "ID"},
