@@ -337,18 +337,30 @@ func TestTheLastSealedDaysForetellTheChurnOfToday(t *testing.T) {
 }
 
 func TestNewSetsHaveAMajorityOfUnimpairedNodes(t *testing.T) {
-	for _, zones := range []string{"aaaaaa", "abcabcabcabc"} {
-		s := filled(t, zones, len(zones), 0.2)
-		s.controller.cfg.Impaired = func(n quorate.NodeID) bool { return n.Name == "n1" || n.Name == "n2" }
-		s.run(4*metatest.Day, 2*time.Hour)
-		for range 10 {
-			s.run(metatest.Day, 4*time.Hour)
-			require.NotEmpty(t, s.setsAt(s.now))
-			for _, set := range s.setsAt(s.now) {
-				fit := slices.DeleteFunc(slices.Clone(set.Members), func(m clusterstate.Member) bool { return s.controller.cfg.Impaired(m.Node) })
-				require.GreaterOrEqual(t, len(fit), 2, "%v", set.Members)
+	for name, c := range map[string]struct {
+		zones  string
+		memory map[string]int64
+	}{
+		"one zone":    {zones: "aaaaaa"},
+		"three zones": {zones: "abcabcabcabc"},
+		"a small node is relieved, and the impaired ones have most memory": {
+			zones: "aaaaaa", memory: map[string]int64{"n1": 4 * simMemory, "n2": 4 * simMemory, "n6": simMemory / 20},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := filled(t, c.zones, len(c.zones), 0.2)
+			maps.Copy(s.memory, c.memory)
+			s.controller.cfg.Impaired = func(n quorate.NodeID) bool { return n.Name == "n1" || n.Name == "n2" }
+			s.run(4*metatest.Day, 2*time.Hour)
+			for range 10 {
+				s.run(metatest.Day, 4*time.Hour)
+				require.NotEmpty(t, s.setsAt(s.now))
+				for _, set := range s.setsAt(s.now) {
+					fit := slices.DeleteFunc(slices.Clone(set.Members), func(m clusterstate.Member) bool { return s.controller.cfg.Impaired(m.Node) })
+					require.GreaterOrEqual(t, len(fit), 2, "%v", set.Members)
+				}
 			}
-		}
+		})
 	}
 }
 

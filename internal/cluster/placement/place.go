@@ -85,7 +85,7 @@ func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]*n
 		for len(members) < p.Replicas {
 			follower := slices.MinFunc(candidates, func(a, b *node) int {
 				return cmp.Or(falseFirst(slices.Contains(members, a), slices.Contains(members, b)), compareFitness(a, b),
-					compareZones(members, a, b), falseFirst(slows(members, a, p), slows(members, b, p)), load.compareShare(a, b), total.compareShare(a, b))
+					compareZones(members, a, b), falseFirst(slows(members, a, p.Replicas), slows(members, b, p.Replicas)), load.compareShare(a, b), total.compareShare(a, b))
 			})
 			members = append(members, follower)
 			load.replicas[follower.index]++
@@ -99,8 +99,8 @@ func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]*n
 }
 
 // slows reports whether a new member would leave a set without a majority of unimpaired nodes.
-func slows(members []*node, n *node, p *clusterstate.Policy) bool {
-	return n.Impaired && count(members, func(m *node) bool { return m.Impaired }) >= (p.Replicas-1)/2
+func slows(members []*node, n *node, replicas int) bool {
+	return n.Impaired && count(members, func(m *node) bool { return m.Impaired }) >= (replicas-1)/2
 }
 
 // evenOut makes the moves for load that new sets would get at once, and reports whether there were

@@ -51,12 +51,15 @@ func (r relief) target(members []*node, position int) *node {
 	}
 	staying := filter(members, func(n *node) bool { return n != from })
 	urgent := before >= 1 || !aboutAsFull(r.fillToday(from), before)
-	mayBeAbsent := urgent && position > 0 && count(staying, (*node).works) > len(members)/2
+	unimpaired := count(staying, func(n *node) bool { return n.works() && !n.Impaired })
+	mayBeAbsent := urgent && position > 0 && unimpaired > len(members)/2
 	targets := filter(r.holders, func(n *node) bool {
 		switch {
 		case slices.Contains(members, n):
 			return false
 		case n.Absent && !mayBeAbsent, !n.Absent && !n.works(), n.draining() && !urgent:
+			return false
+		case slows(staying, n, len(members)) && before < 1: // slow writes are the lesser harm only beside rejected series
 			return false
 		case n.Footprint.SeriesShare == 0: // it runs an earlier version, or this leader has never heard of it
 			return r.placed[n]+1 < r.placed[from]
@@ -69,7 +72,7 @@ func (r relief) target(members []*node, position int) *node {
 	return slices.MinFunc(targets, func(a, b *node) int {
 		onA, onB := r.fill(a, 1), r.fill(b, 1)
 		return cmp.Or(falseFirst(onA > maxFill, onB > maxFill), falseFirst(a.Absent, b.Absent), falseFirst(a.draining(), b.draining()),
-			compareZones(staying, a, b), cmp.Compare(onA, onB))
+			falseFirst(slows(staying, a, len(members)), slows(staying, b, len(members))), compareZones(staying, a, b), cmp.Compare(onA, onB))
 	})
 }
 
