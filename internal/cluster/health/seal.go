@@ -113,5 +113,6 @@ func (m SealMember) hasSpaceToPurge(record *clusterstate.ReplicaSet) bool {
 // LacksSpace reports whether a seal that has begun waits for full disks, because no majority is left to
 // finish it. It only explains why the set cannot move, so unheard members count, and an overlay is like any set.
 func (s Seal) LacksSpace() bool {
-	return s.hasFullMember() && !s.hasMajority(SealMember.mayReport)
+	mayReportWithSpace := func(m SealMember) bool { return !m.Absent && !m.Broken }
+	return !s.hasMajority(SealMember.mayReport) && s.hasMajority(mayReportWithSpace)
 }

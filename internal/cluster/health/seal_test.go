@@ -47,6 +47,7 @@ func TestEveryQuestionAboutTheSameSeals(t *testing.T) {
 		"one full, one absent":    {members{able, full, absent}, answers{lacksSpace: true, awaited: 1}},
 		"one full, one unheard":   {members{able, full, unheard}, answers{awaited: 2}},
 		"one full, one broken":    {members{able, full, broken}, answers{lacksSpace: true, awaited: 1}},
+		"one full, two broken":    {members{full, broken, broken}, answers{}},
 		"half is no majority":     {members{able, able, full, full}, answers{lacksSpace: true, awaited: 2}},
 		"five with two full":      {members{able, able, able, full, full}, answers{begin: true, awaited: 3}},
 		"the only member is full": {members{full}, answers{lacksSpace: true}},
