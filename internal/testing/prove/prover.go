@@ -63,7 +63,7 @@ func (r *proof) runAll(ctx context.Context, suites []suite, budget time.Duration
 	}
 	end := r.now().Add(budget)
 	for _, s := range suites {
-		v := verdictOf(attempts[s.name], r.proven.inputsOf(s))
+		v := verdictOf(s, attempts[s.name], r.proven.inputsOf(s))
 		if v.outcome == passed || ctx.Err() != nil {
 			continue
 		}

@@ -185,6 +185,17 @@ func TestAFailureIsRepeatedWithItsSeedAndStaysInTheTable(t *testing.T) {
 	require.Equal(t, 2, strings.Count(out, "random: it FAILED BEFORE"))
 }
 
+func TestOnlyAChangeClearsTheFindingOfAFuzzer(t *testing.T) {
+	r := newRig(t, suite{name: "fuzz", command: `test ! -e "$DIR/found" && ` + passes, part: part{stage: "fuzz"}})
+	r.write("found", "")
+	r.expect(exitFailed, "fuzz")
+	require.NoError(t, os.Remove(r.path("found")))
+	r.expect(exitFailed, "fuzz")
+
+	r.change("fix", "a.go")
+	r.expect(exitProven, "fuzz")
+}
+
 func TestAFixMustPassWithTheSeedThatFailed(t *testing.T) {
 	r := newRig(t, failsWhileBroken())
 	r.write("broken", "")
