@@ -18,7 +18,7 @@ const spareBytes = 4096
 // preallocated file. If there is no space for a new file, it overwrites and fsyncs the
 // spare file and exchanges its name with that of the replaced file, which becomes the
 // new spare. So nothing is allocated, and after a crash there is either the old file or
-// the new one.
+// the new one. Only on Linux are names exchanged; elsewhere, a full disk fails the write.
 //
 // It is safe for concurrent use.
 type Spare struct {
