@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"runtime/metrics"
 	"slices"
 	"strings"
@@ -67,7 +68,10 @@ func TestNoNumberInARequestExhaustsMemory(t *testing.T) {
 		require.Contains(t, string(output), "--- PASS: "+t.Name())
 		return
 	}
-	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: memoryCap, Max: memoryCap}))
+	// macOS counts reserved address space, and so rejects the cap. There, only send notices large allocations.
+	if runtime.GOOS == "linux" {
+		require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: memoryCap, Max: memoryCap}))
+	}
 	s := testserver.Settings(t.TempDir())
 	s.HTTP.EnableAdminAPI, s.Query.ExperimentalFunctions = true, true
 	s.Query.MaxSubquerySteps = 100_000 // the default allows more than maxRequestBytes
