@@ -14,18 +14,18 @@ import (
 const firstPort, lastPort = 10_000, 32_000
 
 // FreeAddress returns a loopback address that nobody listens on. It is the test's until
-// that ends, also while no server runs on it: an abstract socket named after the port
+// that ends, also while no server runs on it: a UDP socket with the same address
 // keeps other tests off, in other processes too.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
 	var lc net.ListenConfig
 	for i := range lastPort - firstPort {
 		port := firstPort + (16*os.Getpid()+i)%(lastPort-firstPort)
-		claim, err := lc.Listen(t.Context(), "unix", fmt.Sprintf("@quorate-test-port-%d", port))
+		address := fmt.Sprintf("127.0.0.1:%d", port)
+		claim, err := lc.ListenPacket(t.Context(), "udp", address)
 		if err != nil {
 			continue
 		}
-		address := fmt.Sprintf("127.0.0.1:%d", port)
 		l, err := lc.Listen(t.Context(), "tcp", address)
 		if err != nil {
 			_ = claim.Close()
