@@ -100,7 +100,7 @@ func TestAServerRunsUntilItIsToldToStop(t *testing.T) {
 	if log := stderr.String(); strings.Contains(log, `"level":"WARN"`) || strings.Contains(log, `"level":"ERROR"`) {
 		t.Errorf("a first start that goes well complains:\n%s", log)
 	}
-	for _, name := range []string{"go_goroutines", "process_resident_memory_bytes", "go_build_info", "quorate_raft_groups"} {
+	for _, name := range []string{"go_goroutines", "process_cpu_seconds_total", "go_build_info", "quorate_raft_groups"} {
 		if !strings.Contains(metrics, "\n"+name) {
 			t.Errorf("/metrics lacks %s", name)
 		}

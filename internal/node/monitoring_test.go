@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -74,6 +75,9 @@ func TestMonitoringOfALoadedCluster(t *testing.T) {
 	}
 	panels := make(map[[2]string]bool)
 	for _, q := range asked {
+		if runtime.GOOS == "darwin" && strings.Contains(q.Expr, "process_resident_memory_bytes") {
+			continue // Prometheus' client measures it there only with cgo
+		}
 		panels[[2]string{q.File, q.Panel}] = true
 		q.Expr = strings.NewReplacer("$cluster", ".*", "$instance", ".*", "$tenant", ".*").Replace(q.Expr)
 		expr, err := q.Parse()
