@@ -3,6 +3,7 @@ package vitals
 import (
 	"fmt"
 	"os"
+	"runtime/metrics"
 	"syscall"
 	"time"
 )
@@ -13,7 +14,7 @@ type Load struct {
 	WritesPerSecond float64
 	// CPU is which part of the time of its processors the process uses, from 0 to 1.
 	CPU float64
-	// Memory is the resident memory of the process in bytes. 0 means unknown.
+	// Memory is the resident memory of the process in bytes.
 	Memory uint64
 }
 
@@ -41,7 +42,7 @@ func (r *Recorder) Load() Load {
 	if m.last != nil && passed > 0 && passed < loadSpan {
 		return *m.last
 	}
-	load := Load{Memory: residentMemory()}
+	load := Load{Memory: residentMemory("/proc/self/statm")}
 	if passed > 0 {
 		load.WritesPerSecond = float64(written-m.written) / passed.Seconds()
 		load.CPU = min(1, float64(cpu-m.cpu)/float64(passed)/float64(m.processors))
@@ -61,16 +62,15 @@ func processorTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// residentMemory returns the resident memory of the process in bytes, or 0 if the operating
-// system does not tell.
-func residentMemory() uint64 {
-	text, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0
-	}
+// residentMemory returns the resident memory of the process in bytes, from Linux's statm file. On a
+// system without one, such as macOS, it returns what Go's runtime has mapped and not released.
+func residentMemory(statm string) uint64 {
+	text, _ := os.ReadFile(statm) // if it is empty, the scan fails
 	var size, pages uint64
-	if _, err := fmt.Sscan(string(text), &size, &pages); err != nil {
-		return 0
+	if _, err := fmt.Sscan(string(text), &size, &pages); err == nil {
+		return pages * uint64(os.Getpagesize())
 	}
-	return pages * uint64(os.Getpagesize())
+	classes := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(classes)
+	return classes[0].Value.Uint64() - classes[1].Value.Uint64()
 }

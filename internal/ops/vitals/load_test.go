@@ -2,9 +2,13 @@ package vitals
 
 import (
 	"math"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestTheLoadIsThatOfTheLastTenSeconds(t *testing.T) {
@@ -23,4 +27,11 @@ func TestTheLoadIsThatOfTheLastTenSeconds(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestResidentMemoryIsKnownWithAndWithoutProc(t *testing.T) {
+	statm := filepath.Join(t.TempDir(), "statm")
+	require.Greater(t, residentMemory(statm), uint64(1<<20))
+	require.NoError(t, os.WriteFile(statm, []byte("900 3 2 1 0 5 0\n"), 0o600))
+	require.EqualValues(t, 3*os.Getpagesize(), residentMemory(statm))
 }
