@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +10,8 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/minio/minio-go/v7"
+
+	"github.com/quorate/quorate/internal/base/httpclient"
 )
 
 // signature matches the secret part of an Azure URL with a shared access signature.
@@ -71,7 +72,7 @@ func (b *bucket) explain(err error) error {
 	if strings.Contains(text, http.ErrSchemeMismatch.Error()) {
 		text += "; for plain HTTP, set insecure: true"
 	}
-	if errors.As(err, new(x509.UnknownAuthorityError)) {
+	if httpclient.NeedsCA(err) {
 		text += "; name the store's CA in the options file, as http_config: {tls_config: {ca_file: FILE}}"
 	}
 	denied := status == http.StatusUnauthorized || status == http.StatusForbidden || code == "ExpiredToken" || code == "InvalidToken"

@@ -24,7 +24,7 @@ func (t *transport) explain(err error) error {
 	var advice string
 	var record tls.RecordHeaderError
 	switch {
-	case errors.As(err, new(x509.UnknownAuthorityError)):
+	case NeedsCA(err):
 		advice = "give the CA of the server's certificate by --ca-file"
 	case errors.As(err, new(x509.HostnameError)):
 		advice = "the URL must have a name that is in the server's certificate"
@@ -38,6 +38,17 @@ func (t *transport) explain(err error) error {
 		return nil
 	}
 	return fmt.Errorf("%w: %w (%s)", ErrTLS, err, advice)
+}
+
+// NeedsCA reports whether a request has failed because the CA of the server's certificate is not trusted.
+//
+// The verifier of macOS may reject a private certificate by rules of its own first, with an error of no
+// type, such as "certificate is not standards compliant". Once the CA is given, Go's verifier decides.
+func NeedsCA(err error) bool {
+	if errors.As(err, new(x509.HostnameError)) || errors.As(err, new(x509.CertificateInvalidError)) {
+		return false
+	}
+	return errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // isRejection reports whether a server has ended a connection because of the client's certificate.

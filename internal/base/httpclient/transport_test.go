@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -94,6 +95,11 @@ func TestAServerThatIsNotTrustedIsExplained(t *testing.T) {
 			require.ErrorContains(t, err, c.says)
 		})
 	}
+}
+
+func TestARejectionByTheVerifierOfMacOSAsksForTheCA(t *testing.T) {
+	rejection := &tls.CertificateVerificationError{Err: errors.New("x509: “server” certificate is not standards compliant")}
+	require.ErrorContains(t, new(transport).explain(rejection), "by --ca-file")
 }
 
 func TestABrokenConnectionMayBeRetried(t *testing.T) {
