@@ -19,7 +19,7 @@ func TestWhatIsMeasuredOfTheServer(t *testing.T) {
 		LogBytesMetrics: []string{"log_bytes_total"},
 		Profiles:        []benchmarks.Profile{{URL: r.URL + "/profile", Path: profile}},
 		ProfileFor:      3 * time.Second,
-	}, workload(t, 2000, 20))
+	}, workload(t, 2000, 100)) // long enough for a tick of CPU time, 10 ms, on a fast machine
 	if err != nil {
 		t.Fatal(err)
 	}
