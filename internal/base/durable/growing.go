@@ -12,11 +12,12 @@ const pieceBytes = 1 << 20
 // faster than the disk takes them. Otherwise the fsyncs of the logs would wait behind them all.
 // It must be fsynced by the returned file's Sync.
 func Growing(f *os.File) File {
-	return &growingFile{File: f, writeBack: func(end int64) error { return writeBack(f, end) }}
+	return &growingFile{File: f, file: f, writeBack: func(end int64) error { return writeBack(f, end) }}
 }
 
 type growingFile struct {
 	File
+	file      OSFile // the same
 	writeBack func(end int64) error
 	written   int64
 	// failed is an error of the disk. The system reports it only once, so not to the fsync.
@@ -40,4 +41,4 @@ func (f *growingFile) Write(b []byte) (n int, _ error) {
 }
 
 // Sync implements File.
-func (f *growingFile) Sync() error { return errors.Join(f.failed, f.File.Sync()) }
+func (f *growingFile) Sync() error { return errors.Join(f.failed, fsync(f.file)) }

@@ -8,4 +8,4 @@ import "os"
 func writeBack(*os.File, int64) error { return nil }
 
 // SyncData is f.Sync on this platform.
-func SyncData(f OSFile) error { return f.Sync() }
+func SyncData(f OSFile) error { return fsync(f) }
