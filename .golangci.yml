@@ -6,7 +6,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [clients, faults, freeze, kubernetes, lab, macos, mixed, moving, quiet, userns] # all that select tests; see e2e/doc.go
+  build-tags: [arm64emu, clients, faults, freeze, kubernetes, lab, macos, mixed, moving, quiet, userns] # all that select tests; see e2e/doc.go
 
 linters:
   default: none

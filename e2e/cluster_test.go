@@ -27,6 +27,14 @@ type cluster struct {
 // whole.
 func startCluster(t *testing.T, size int, settings string) *cluster {
 	t.Helper()
+	c := newCluster(t, size, settings)
+	c.found(t)
+	return c
+}
+
+// newCluster makes the founders of a cluster, which are to be started.
+func newCluster(t *testing.T, size int, settings string) *cluster {
+	t.Helper()
 	c := &cluster{}
 	peers := make([]string, size)
 	for i := range peers {
@@ -38,10 +46,17 @@ func startCluster(t *testing.T, size int, settings string) *cluster {
 		s.peer = peers[i]
 		s.args = append(s.args, fmt.Sprintf("--cluster.expect=%d", size))
 		c.nodes = append(c.nodes, s)
+	}
+	return c
+}
+
+// found starts the founders, and waits until the cluster is whole.
+func (c *cluster) found(t *testing.T) {
+	t.Helper()
+	for _, s := range c.nodes {
 		s.start(t)
 	}
 	c.awaitWhole(t)
-	return c
 }
 
 // newNode makes a node that is to be started.
@@ -106,6 +121,28 @@ func (c *cluster) metaLeader(t *testing.T) (leader *server) {
 		return true
 	})
 	return leader
+}
+
+// lead hands the leadership of all open sets to a node.
+func (c *cluster) lead(t *testing.T, s *server) {
+	t.Helper()
+	name := "@" + s.name()
+	testwait.Until(t, s.args[0]+" to lead all sets", every(500*time.Millisecond, func() error {
+		var errs []error
+		for _, set := range s.clusterSets(t) {
+			if set.State != "open" || strings.HasSuffix(set.Leader, name) {
+				continue
+			}
+			for _, m := range set.Members {
+				if replica, ok := strings.CutSuffix(m, name); ok {
+					url := s.adminURL(fmt.Sprintf("sets/transfer?set=%d&replica=%s", set.Set, replica))
+					status, body := post(t, url)
+					errs = append(errs, fmt.Errorf("set %d is led by %s; transfer: %d %s", set.Set, set.Leader, status, body))
+				}
+			}
+		}
+		return errors.Join(errs...)
+	}))
 }
 
 // metaNode is what a node is to the metadata.

@@ -9,6 +9,7 @@
 //	QUORATE_BINARY           the server; default: go build ../cmd/quorate
 //	QUORATE_NEXT_BINARY      the server that it is upgraded to, with a newer format; default: the same with -tags nextformat
 //	QUORATE_RELEASED_BINARY  the last release, for `make upgrade`; default: built from the repository's history
+//	QUORATE_ARM64_BINARY     the server for arm64, for `make arm64`; default: the same build with GOARCH=arm64
 //	QUORATE_PROMETHEUS       the real Prometheus and
 //	QUORATE_PROMTOOL         its promtool; default: ../tools/prometheus/build.sh
 //	QUORATE_VMAGENT          the real vmagent; default: ../tools/vmagent/build.sh
@@ -31,6 +32,9 @@
 //
 // The tests with the build tag moving import buckets that the real Thanos and Cortex have written.
 // `make moving` runs them. QUORATE_MOVING_KEEP names a folder that keeps Thanos' bucket for the next run.
+//
+// The test with the build tag arm64emu runs an arm64 node beside two of amd64. It needs an amd64 machine
+// with Debian's qemu-user. `make arm64` runs it.
 //
 // The tests with the build tag faults take too long for CI. `make growth`, `make backlog`, `make outage`, `make upgrade` and
 // `make ha-pair` run one each. `make faults` puts a cluster under random faults

@@ -5,7 +5,6 @@ package e2e
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -156,28 +155,6 @@ func TestTheOnlyNodeOutlivesAHungDisk(t *testing.T) {
 	if !s.has(t, "after", now) || s.has(t, "rejected", now) {
 		t.Error("the samples are not those that were acknowledged")
 	}
-}
-
-// lead hands the leadership of all open sets to a node.
-func (c *cluster) lead(t *testing.T, s *server) {
-	t.Helper()
-	name := "@" + s.name()
-	testwait.Until(t, s.args[0]+" to lead all sets", every(500*time.Millisecond, func() error {
-		var errs []error
-		for _, set := range s.clusterSets(t) {
-			if set.State != "open" || strings.HasSuffix(set.Leader, name) {
-				continue
-			}
-			for _, m := range set.Members {
-				if replica, ok := strings.CutSuffix(m, name); ok {
-					url := s.adminURL(fmt.Sprintf("sets/transfer?set=%d&replica=%s", set.Set, replica))
-					status, body := post(t, url)
-					errs = append(errs, fmt.Errorf("set %d is led by %s; transfer: %d %s", set.Set, set.Leader, status, body))
-				}
-			}
-		}
-		return errors.Join(errs...)
-	}))
 }
 
 // hangDisk has a node's disk hang under load and returns the longest times that
