@@ -98,9 +98,10 @@ func (c *Cluster) place(p *clusterstate.Policy, shards int, load *tally) ([][]*n
 	return sets, nil
 }
 
-// slows reports whether a new member would leave a set without a majority of unimpaired nodes.
+// slows reports whether a new member would leave a set without a majority of nodes that are neither impaired nor absent.
 func slows(members []*node, n *node, replicas int) bool {
-	return n.Impaired && count(members, func(m *node) bool { return m.Impaired }) >= (replicas-1)/2
+	lags := func(m *node) bool { return m.Impaired || m.Absent }
+	return lags(n) && count(members, lags) >= (replicas-1)/2
 }
 
 // evenOut makes the moves for load that new sets would get at once, and reports whether there were

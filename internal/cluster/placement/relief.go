@@ -51,8 +51,7 @@ func (r relief) target(members []*node, position int) *node {
 	}
 	staying := filter(members, func(n *node) bool { return n != from })
 	urgent := before >= 1 || !aboutAsFull(r.fillToday(from), before)
-	unimpaired := count(staying, func(n *node) bool { return n.works() && !n.Impaired })
-	mayBeAbsent := urgent && position > 0 && unimpaired > len(members)/2
+	mayBeAbsent := urgent && position > 0 && count(staying, (*node).works) > len(members)/2
 	targets := filter(r.holders, func(n *node) bool {
 		switch {
 		case slices.Contains(members, n):
@@ -71,8 +70,15 @@ func (r relief) target(members []*node, position int) *node {
 	}
 	return slices.MinFunc(targets, func(a, b *node) int {
 		onA, onB := r.fill(a, 1), r.fill(b, 1)
-		return cmp.Or(falseFirst(onA > maxFill, onB > maxFill), falseFirst(a.Absent, b.Absent), falseFirst(a.draining(), b.draining()),
-			falseFirst(slows(staying, a, len(members)), slows(staying, b, len(members))), compareZones(staying, a, b), cmp.Compare(onA, onB))
+		return cmp.Or(
+			falseFirst(onA >= 1, onB >= 1),
+			falseFirst(slows(staying, a, len(members)), slows(staying, b, len(members))),
+			falseFirst(onA > maxFill, onB > maxFill),
+			falseFirst(a.Absent, b.Absent),
+			falseFirst(a.draining(), b.draining()),
+			compareZones(staying, a, b),
+			cmp.Compare(onA, onB),
+		)
 	})
 }
 
