@@ -24,34 +24,37 @@ type tailEncoder struct {
 // It decodes the tail in a loop of its own instead of using tailReader: this loop is a
 // large part of the cost of applying a sample.
 func (e *tailEncoder) encode(row *memRow, block []byte) chunk.Chunk {
-	if row.odd != 0 {
-		return e.encodeOdd(row, block)
+	if row.started {
+		return e.encodeStarted(row, block)
 	}
 	times, values := e.times[:row.rows], e.values[:row.rows]
 	time := int64(binary.LittleEndian.Uint64(block))
-	at, kinds, bits := uint(tailTimeBytes), uint(row.kinds), uint64(0)
+	at, kinds, odd, bits := uint(tailTimeBytes), uint(row.kinds), row.odd, uint64(0)
 	for i := range times {
 		var n uint
 		bits, n = getValue(block[at:], kinds, bits)
 		at += n
+		if odd&1 != 0 {
+			jitter, size := binary.Varint(block[at:])
+			time += jitter
+			at += uint(size)
+		}
 		kinds >>= 2
+		odd >>= 1
 		times[i], values[i] = time, math.Float64frombits(bits)
 		time += int64(row.step)
 	}
 	return e.chunk.Floats(times, nil, values)
 }
 
-func (e *tailEncoder) encodeOdd(row *memRow, block []byte) chunk.Chunk {
+// encodeStarted is encode for a tail with start timestamps.
+func (e *tailEncoder) encodeStarted(row *memRow, block []byte) chunk.Chunk {
 	r := tail{data: block[:row.used], tailShape: row.tailShape}.read()
 	n := 0
 	for ; r.next(); n++ {
 		e.times[n], e.starts[n], e.values[n] = r.time, r.start, math.Float64frombits(r.bits)
 	}
-	var starts []int64
-	if row.started {
-		starts = e.starts[:n]
-	}
-	return e.chunk.Floats(e.times[:n], starts, e.values[:n])
+	return e.chunk.Floats(e.times[:n], e.starts[:n], e.values[:n])
 }
 
 // encodeStaged returns the chunk of a stage's sorted floats. Its bytes are valid until the next call.
