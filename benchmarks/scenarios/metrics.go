@@ -34,8 +34,27 @@ func sum(family *dto.MetricFamily, values ...string) (total float64) {
 			return value != "" && !slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetValue() == value })
 		}
 		if !slices.ContainsFunc(values, lacks) {
-			total += m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue() + float64(m.GetHistogram().GetSampleCount())
+			total += valueOf(m)
 		}
 	}
 	return total
+}
+
+// sumBy adds up the metrics of some families by the value of a label.
+func sumBy(label string, families ...*dto.MetricFamily) map[string]float64 {
+	sums := make(map[string]float64)
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			for _, l := range m.GetLabel() {
+				if l.GetName() == label {
+					sums[l.GetValue()] += valueOf(m)
+				}
+			}
+		}
+	}
+	return sums
+}
+
+func valueOf(m *dto.Metric) float64 {
+	return m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue() + float64(m.GetHistogram().GetSampleCount())
 }

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 )
 
 // print writes the table of a system.
@@ -28,7 +30,12 @@ func (r *hostResult) print(l *lab) {
 	row("alert queries, median, p99 and slowest: ms", "%s; %s; %s",
 		figure(inMillis(asked.latency.P50)), figure(inMillis(asked.latency.P99)), figure(inMillis(asked.latency.Max)))
 	row("alert queries: all; failed", "%s; %d", withCommas(asked.queries), asked.failedQueries)
-	row("vmalert: failed rules; skipped evaluations; active alerts at the end", "%.0f; %.0f; %s", asked.failedRules, asked.skipped, whole(asked.active))
+	row("vmalert: failed rules; skipped evaluations", "%.0f; %.0f", asked.failedRules, asked.skipped)
+	for _, rule := range slices.Sorted(maps.Keys(asked.active)) {
+		if alerts := asked.active[rule]; alerts > 0 {
+			row("active alerts at the end: "+rule, "%s", whole(alerts))
+		}
+	}
 	row("vmagent: bytes sent per sample", "%s", figure(sent.sentBytes/max(1, sent.samples)))
 	row("vmagent: failed scrapes; failed writes", "%.0f; %.0f", r.last.failedScrapes, sent.failedRequests)
 	row("vmagent dropped: blocks; samples; queued bytes", "%.0f; %.0f; %.0f", sent.droppedBlocks, sent.droppedSamples, sent.droppedBytes)

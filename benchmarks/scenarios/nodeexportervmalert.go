@@ -85,7 +85,9 @@ type alertReading struct {
 	queries, failedQueries int
 	failedRules            float64
 	skipped                float64 // evaluations of the group, because the one before was not over
-	active                 float64 // alerts that are pending or fire
+
+	// active is the number of alerts that are pending or fire, by the name of their rule.
+	active map[string]float64
 }
 
 func (a *vmalert) read(ctx context.Context) (alertReading, error) {
@@ -95,7 +97,8 @@ func (a *vmalert) read(ctx context.Context) (alertReading, error) {
 	defer a.mu.Unlock()
 	return alertReading{
 		latency: benchmarks.LatencyOf(a.took), queries: len(a.took), failedQueries: a.failed,
-		failedRules: of("execution_errors_total"), skipped: of("iteration_missed_total"), active: of("alerts_pending") + of("alerts_firing"),
+		failedRules: of("execution_errors_total"), skipped: of("iteration_missed_total"),
+		active: sumBy("alertname", families["vmalert_alerts_pending"], families["vmalert_alerts_firing"]),
 	}, err
 }
 
