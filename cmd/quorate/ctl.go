@@ -19,6 +19,10 @@ import (
 // ctlTimeout limits one request. It is long because a seal waits for all replicas.
 const ctlTimeout = 10 * time.Minute
 
+// errNoAnswer ends a request after ctlTimeout. A seal of ten million series takes longer, and goes on.
+var errNoAnswer = fmt.Errorf("the node has not answered within %.0f minutes, and may still carry out the request. "+
+	"Check the result before you repeat it, for example with `quorate ctl buckets list` after a seal", ctlTimeout.Minutes())
+
 // ctlCommand has the commands for a running cluster.
 type ctlCommand struct {
 	ctlFlags
@@ -137,7 +141,7 @@ const nameAdminListener = "set --url to the admin listener of a node (its settin
 func (f *adminFlags) exchange(ctx context.Context, method, path string, parameters url.Values) (adminAnswer, error) {
 	if !f.patient {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, ctlTimeout)
+		ctx, cancel = context.WithTimeoutCause(ctx, ctlTimeout, errNoAnswer)
 		defer cancel()
 	}
 	target := f.URL.url().JoinPath("api/v1/admin", path)
@@ -145,6 +149,8 @@ func (f *adminFlags) exchange(ctx context.Context, method, path string, paramete
 	resp, err := f.send(ctx, method, target)
 	switch {
 	case err == nil:
+	case errors.Is(context.Cause(ctx), errNoAnswer):
+		return adminAnswer{}, fmt.Errorf("%s: %w", target.Host, errNoAnswer)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return adminAnswer{}, fmt.Errorf("%w: no node has its admin listener there; set --url to another one (with --cluster.local they are 127.0.0.1:9242, 9252, 9262 and so on)", err)
 	case ctx.Err() != nil, errors.Is(err, httpclient.ErrTLS):
