@@ -7,7 +7,7 @@
 // Invariants:
 //
 //   - A suite counts only if it has passed on the same files as the current commit has. Markdown
-//     pages are left out of that comparison, unless the suite names them.
+//     pages and the benchmarks' charts are left out of that comparison, unless the suite names them.
 //   - A failure stands until the suite passes with the same seed. The table still shows it then,
 //     unless the suite's files have changed.
 //   - A command that ran no test, or says that it left tests out, has not passed.

@@ -244,6 +244,16 @@ func TestAChangeOfMarkdownRepeatsOnlyTheSuitesThatDependOnIt(t *testing.T) {
 	require.Contains(t, r.expect(exitUnproven, "", "--table"), "none: passed on commit fourth, whose files differ")
 }
 
+func TestANewChartOfTheBenchmarksCountsAsAPage(t *testing.T) {
+	r := newRig(t, suite{name: "all", allPages: true, command: passes}, suite{name: "none", command: passes})
+	r.expect(exitProven, "all none")
+
+	r.change("second", "benchmarks/compare.svg")
+	r.expect(exitProven, "all")
+	r.change("third", "internal/ops/console/dist/icon.svg") // the server contains it
+	r.expect(exitProven, "all none")
+}
+
 func TestOnlyCommittedFilesAreProven(t *testing.T) {
 	for status, code := range map[string]int{
 		" M a.go":                        exitError,

@@ -49,7 +49,19 @@ func (s suite) dependsOn(file string) bool {
 	if s.allPages || slices.Contains(s.pages, file) {
 		return true
 	}
-	return path.Ext(file) != ".md" || strings.Contains(file, "testdata/")
+	return !isDocumentation(file)
+}
+
+// isDocumentation tells whether a file is a Markdown page, or a chart of the benchmarks.
+func isDocumentation(file string) bool {
+	switch path.Ext(file) {
+	case ".md":
+		return !strings.Contains(file, "testdata/")
+	case ".svg":
+		return path.Dir(file) == "benchmarks"
+	default:
+		return false
+	}
 }
 
 // selectSuites returns the suites that match any of the patterns, which commas separate.
