@@ -3,7 +3,7 @@
 name: quorate
 
 x-node: &node
-  image: quorate:0.5.0
+  image: quorate:0.6.0
   pull_policy: never   # `make release` builds it, and `docker load` loads it
   command: [--config.file=/etc/quorate/quorate.yml, --config.expand-env]
   networks:
