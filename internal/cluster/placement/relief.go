@@ -53,12 +53,13 @@ func (r relief) target(members []*node, position int) *node {
 	urgent := before >= 1 || !aboutAsFull(r.fillToday(from), before)
 	mayBeAbsent := urgent && position > 0 && count(staying, (*node).works) > len(members)/2
 	targets := filter(r.holders, func(n *node) bool {
+		endsRejections := before >= 1 && r.fill(n, 1) < 1
 		switch {
 		case slices.Contains(members, n):
 			return false
 		case n.Absent && !mayBeAbsent, !n.Absent && !n.works(), n.draining() && !urgent:
 			return false
-		case slows(staying, n, len(members)) && before < 1: // slow writes are the lesser harm only beside rejected series
+		case slows(staying, n, len(members)) && !endsRejections: // senders repeat a slow or failed write, but no rejected series
 			return false
 		case n.Footprint.SeriesShare == 0: // it runs an earlier version, or this leader has never heard of it
 			return r.placed[n]+1 < r.placed[from]
@@ -68,6 +69,7 @@ func (r relief) target(members []*node, position int) *node {
 	if len(targets) == 0 {
 		return nil
 	}
+	leads := position == 0
 	return slices.MinFunc(targets, func(a, b *node) int {
 		onA, onB := r.fill(a, 1), r.fill(b, 1)
 		return cmp.Or(
@@ -77,6 +79,7 @@ func (r relief) target(members []*node, position int) *node {
 			falseFirst(a.Absent, b.Absent),
 			falseFirst(a.draining(), b.draining()),
 			compareZones(staying, a, b),
+			falseFirst(leads && a.Impaired, leads && b.Impaired),
 			cmp.Compare(onA, onB),
 		)
 	})

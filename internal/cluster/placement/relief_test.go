@@ -24,7 +24,7 @@ func TestReliefAvoidsRejectedSeriesFirstAndSlowWritesSecond(t *testing.T) {
 		full       = holder{fill: 1.5}
 	)
 	for name, c := range map[string]struct {
-		// The last member is relieved. want is the position in others of the node that takes its place.
+		// The fullest member is relieved. want is the position in others of the node that takes its place.
 		members, others []holder
 		want            int
 	}{
@@ -34,6 +34,9 @@ func TestReliefAvoidsRejectedSeriesFirstAndSlowWritesSecond(t *testing.T) {
 		"no impaired node joins an absent one":            {[]holder{sound, absent, nearlyFull}, []holder{impaired}, stays},
 		"no absent node joins an impaired one":            {[]holder{sound, impaired, nearlyFull}, []holder{absent}, stays},
 		"it does if series would be rejected":             {[]holder{sound, impaired, full}, []holder{absent}, 0},
+		"it does not if it would reject them too":         {[]holder{sound, impaired, full}, []holder{{fill: 1.4, absent: true}}, stays},
+		"nor does an impaired node that is full":          {[]holder{sound, impaired, full}, []holder{{fill: 1.4, impaired: true}}, stays},
+		"a sound node takes the leader's place":           {[]holder{nearlyFull, sound, sound}, []holder{{fill: 0.4, impaired: true}, sound}, 1},
 		"a majority is never absent":                      {[]holder{sound, absent, full}, []holder{absent}, stays},
 		"a nearly full node is better than slow writes":   {[]holder{sound, impaired, full}, []holder{impaired, nearlyFull}, 1},
 		"slow writes are better than a node that is full": {[]holder{sound, impaired, full}, []holder{{fill: 1.2}, impaired}, 1},
@@ -50,7 +53,7 @@ func TestReliefAvoidsRejectedSeriesFirstAndSlowWritesSecond(t *testing.T) {
 
 			relief{budget: cluster.committed, shard: shard, holders: cluster.nodes}.apply([][]*node{members})
 
-			require.Equal(t, c.want, slices.Index(others, members[2]))
+			require.Equal(t, c.want, slices.IndexFunc(others, func(n *node) bool { return slices.Contains(members, n) }))
 		})
 	}
 }
