@@ -271,11 +271,17 @@ func (l *loader) unknown(section, key string) error {
 			names = append(names, name)
 		}
 	}
-	advice := ""
-	if strings.Contains(key, "retention") {
-		advice = "the retention of samples is buckets.retention, as in buckets: {retention: 90d}; "
+	return fmt.Errorf("is not a setting; %sknown here: %s", retentionAdvice(section, key), strings.Join(names, ", "))
+}
+
+// retentionAdvice names buckets.retention if an unknown key clearly means it. Others, such as
+// archive.retention, get no advice, because their value would delete samples there.
+func retentionAdvice(section, key string) string {
+	isAboutSamples := slices.Contains([]string{"", "storage", "buckets"}, section)
+	if !isAboutSamples || !strings.HasPrefix(key, "retention") {
+		return ""
 	}
-	return fmt.Errorf("is not a setting; %sknown here: %s", advice, strings.Join(names, ", "))
+	return "the retention of samples is buckets.retention, as in buckets: {retention: 90d}; "
 }
 
 func origin(file string, node *yaml.Node) string { return fmt.Sprintf("%s:%d", file, node.Line) }

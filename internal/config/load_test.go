@@ -15,6 +15,8 @@ func TestAnErrorNamesFileLineSettingAndRule(t *testing.T) {
 		"an unknown setting":          {"log:\n  levle: info", `:2: log.levle: is not a setting; known here: level, format`},
 		"a retention at the top":      {"retention: 90d", `:1: retention: is not a setting; the retention of samples is buckets.retention, as in buckets: {retention: 90d}; known here: node_name,`},
 		"a retention under storage":   {"storage:\n  retentionPeriod: 90d", `:2: storage.retentionperiod: is not a setting; the retention of samples is buckets.retention,`},
+		"a retention of the archive":  {"archive:\n  retention: 7d", `:2: archive.retention: is not a setting; known here:`},
+		"a retention of the trash":    {"storage:\n  trash_retention: 1d", `:2: storage.trash_retention: is not a setting; known here:`},
 		"an unknown section":          {"\nquerry:\n  timeout: 1m", `:2: querry: is not a setting; known here: node_name, data_dir, memory_bytes, alerting, http, `},
 		"a setting used as a section": {"data_dir:\n  x: 1", `:2: data_dir: wants one path, not a list or a section`},
 		"a section used as a setting": {"log: info", `:1: log: is not a list of`},
