@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -17,7 +18,15 @@ const (
 	noTests = "[no tests to run]"
 	// leftOut begins the line in which .ci/run names tests that the machine cannot run.
 	leftOut = "LEFT OUT: "
+	// savedInput is what Go's fuzzer says of an input that fails.
+	savedInput = "Failing input written"
 )
+
+// mayHaveFinding is false if a log shows that no fuzzer has found a failing input.
+func mayHaveFinding(path string) bool {
+	text, err := os.ReadFile(path)
+	return err != nil || bytes.Contains(text, []byte(savedInput))
+}
 
 // outcomeOfLog returns the outcome of a command that has exited with 0, and the reason unless it has passed.
 func outcomeOfLog(path string) (outcome, string, error) {

@@ -63,7 +63,7 @@ func (r *proof) runAll(ctx context.Context, suites []suite, budget time.Duration
 	}
 	end := r.now().Add(budget)
 	for _, s := range suites {
-		v := verdictOf(s, attempts[s.name], r.proven.inputsOf(s))
+		v := verdictOf(attempts[s.name], r.proven.inputsOf(s))
 		if v.outcome == passed || ctx.Err() != nil {
 			continue
 		}
@@ -112,6 +112,7 @@ func (r *proof) runSuite(ctx context.Context, s suite, seed uint64) (err error) 
 		a.Reason = "it was interrupted"
 	case exit != nil:
 		a.Outcome, a.Reason = failed, exit.Error()
+		a.FoundByFuzzer = mayHaveFinding(log.Name())
 	case r.checkUnchanged(s) != nil:
 		a.Reason = errChanged.Error()
 	default:

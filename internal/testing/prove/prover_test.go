@@ -186,14 +186,23 @@ func TestAFailureIsRepeatedWithItsSeedAndStaysInTheTable(t *testing.T) {
 }
 
 func TestOnlyAChangeClearsTheFindingOfAFuzzer(t *testing.T) {
-	r := newRig(t, suite{name: "fuzz", command: `test ! -e "$DIR/found" && ` + passes, part: part{stage: "fuzz"}})
-	r.write("found", "")
+	r := newRig(t, suite{name: "fuzz", command: `! cat "$DIR/found" && ` + passes, part: part{stage: "fuzz"}})
+	r.write("found", "    Failing input written to testdata/fuzz/FuzzA/1\n")
 	r.expect(exitFailed, "fuzz")
 	require.NoError(t, os.Remove(r.path("found")))
 	r.expect(exitFailed, "fuzz")
 
 	r.change("fix", "a.go")
 	r.expect(exitProven, "fuzz")
+}
+
+func TestAFuzzerThatFailedWithoutAFindingMayRunAgain(t *testing.T) {
+	r := newRig(t, suite{name: "fuzz", command: `! cat "$DIR/error" && ` + passes, part: part{stage: "fuzz"}})
+	r.write("error", "no space left on device\n")
+	r.expect(exitFailed, "fuzz")
+
+	require.NoError(t, os.Remove(r.path("error")))
+	require.Contains(t, r.expect(exitProven, "fuzz"), "FAILED BEFORE")
 }
 
 func TestAFixMustPassWithTheSeedThatFailed(t *testing.T) {

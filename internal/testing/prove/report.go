@@ -19,7 +19,7 @@ func (r *proof) report() (int, error) {
 	names := map[outcome][]string{}
 	onOtherCommits := false
 	for _, s := range r.suites {
-		v := verdictOf(s, attempts[s.name], r.proven.inputsOf(s))
+		v := verdictOf(attempts[s.name], r.proven.inputsOf(s))
 		names[v.outcome] = append(names[v.outcome], s.name)
 		rows, notes = append(rows, row(s, v)), append(notes, r.notes(s, v)...)
 		if v.outcome != passed {

@@ -37,6 +37,8 @@ type attempt struct {
 	Outcome outcome       `json:"outcome"`
 	// Reason says why it has not passed.
 	Reason string `json:"reason,omitempty"`
+	// FoundByFuzzer marks a failure that no later pass clears, because a fuzzer then tries other inputs.
+	FoundByFuzzer bool `json:"foundByFuzzer,omitempty"`
 }
 
 // state is the directory of records and logs.

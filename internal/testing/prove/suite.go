@@ -33,9 +33,6 @@ func (s suite) expected() time.Duration { return time.Duration(s.minutes) * time
 
 func (s suite) takesSeed() bool { return strings.Contains(s.command, seedMark) }
 
-// isRepeatable tells whether a second attempt tries what the first did. A fuzzer tries other inputs.
-func (s suite) isRepeatable() bool { return s.part.stage != "fuzz" }
-
 // commandWith returns the command for a seed. For seed 0, it has a placeholder.
 func (s suite) commandWith(seed uint64) string {
 	if seed == 0 {

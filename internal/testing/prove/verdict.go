@@ -14,7 +14,7 @@ type verdict struct {
 }
 
 // verdictOf takes the attempts at one suite, the oldest first, and the hash of its current inputs.
-func verdictOf(s suite, attempts []attempt, inputs string) verdict {
+func verdictOf(attempts []attempt, inputs string) verdict {
 	var unsteady []attempt
 	for i, a := range slices.Backward(attempts) {
 		if a.Outcome != failed {
@@ -22,7 +22,7 @@ func verdictOf(s suite, attempts []attempt, inputs string) verdict {
 		}
 		current, repeated := a.Inputs == inputs, hasPassedSince(a, attempts[i+1:], inputs)
 		switch {
-		case current && repeated && s.isRepeatable():
+		case current && repeated && !a.FoundByFuzzer:
 			unsteady = append(unsteady, a)
 		case current:
 			return verdict{outcome: failed, basis: &a, seed: a.Seed}
