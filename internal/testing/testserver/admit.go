@@ -13,7 +13,7 @@ import (
 
 // admission is the state of Admit.
 var admission struct {
-	tests sync.Map // that are admitted
+	tests sync.Map // that are admitted, and have not ended
 
 	mu sync.Mutex // held by the next test while it waits
 	// busy is the share of the time in which goroutines have waited for a processor: a moving
@@ -28,6 +28,7 @@ func Admit(t testing.TB) {
 	if _, known := admission.tests.LoadOrStore(t, true); known {
 		return
 	}
+	t.Cleanup(func() { admission.tests.Delete(t) }) // t keeps its stopped nodes in memory
 	const every, minIdleSamples, maxBusy = 10 * time.Millisecond, 3, 0.5
 	admission.mu.Lock()
 	defer admission.mu.Unlock()
