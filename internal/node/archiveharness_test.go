@@ -96,7 +96,7 @@ func (s *site) launch(ctx context.Context, settings config.Config) (*Node, error
 		},
 	})
 	if err == nil {
-		s.t.Cleanup(func() { _ = n.Close() }) // tests that care close it themselves
+		n.closeAtEnd(s.t)
 	}
 	return n, err
 }

@@ -65,9 +65,19 @@ func startNodeWith(t testing.TB, s config.Config, options Options) *Node {
 		if err := n.Close(); err != nil {
 			t.Errorf("close: %v", err)
 		}
+		n = nil // this function outlives the test; see closeAtEnd
 	})
 	testwait.Until(t, "the node to be ready", n.ready)
 	return n
+}
+
+// closeAtEnd closes the node when the test ends. A test that cares about the error closes it earlier.
+//
+// Package testing keeps the cleanups of parallel tests until all have ended, and closed nodes take gigabytes.
+// So the cleanup has only closeOnce, which drops its reference to the node once it has run.
+func (n *Node) closeAtEnd(t testing.TB) {
+	closeNode := n.closeOnce
+	t.Cleanup(func() { _ = closeNode() })
 }
 
 // flushAll flushes every set.

@@ -40,7 +40,7 @@ func startUnready(t *testing.T, now func() time.Time, settings ...config.Config)
 			Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", s.NodeName),
 		})
 		if err == nil {
-			t.Cleanup(func() { _ = n.Close() }) // tests that care close themselves
+			n.closeAtEnd(t)
 		}
 		return n, err
 	})
