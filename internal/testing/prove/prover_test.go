@@ -263,6 +263,18 @@ func TestANewChartOfTheBenchmarksCountsAsAPage(t *testing.T) {
 	r.expect(exitProven, "all none")
 }
 
+func TestAChangedTestKeepsTheResultsOfOtherPackages(t *testing.T) {
+	r := newRig(t, suite{name: "all", command: passes}, suite{name: "node", testsBelow: "./node", command: passes})
+	r.expect(exitProven, "all node")
+
+	r.change("second", "nodeproto/a_test.go")
+	r.expect(exitProven, "all")
+	r.change("third", "node/a_test.go")
+	r.expect(exitProven, "all node")
+	r.change("fourth", "testserver/client.go") // any test may import it
+	r.expect(exitProven, "all node")
+}
+
 func TestOnlyCommittedFilesAreProven(t *testing.T) {
 	for status, code := range map[string]int{
 		" M a.go":                        exitError,

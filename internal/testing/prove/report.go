@@ -30,7 +30,7 @@ func (r *proof) report() (int, error) {
 		onOtherCommits = onOtherCommits || v.basis.Commit != r.proven.commit
 	}
 	if onOtherCommits {
-		notes = append(notes, "A pass on another commit counts, because that commit differs at most in pages and charts that the suite does not depend on.")
+		notes = append(notes, "A pass on another commit counts, because that commit differs at most in pages, charts and test files that the suite does not depend on.")
 	}
 
 	table := tabwriter.NewWriter(r.out, 0, 0, 2, ' ', 0)

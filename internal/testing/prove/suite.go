@@ -25,6 +25,10 @@ type suite struct {
 	// that a test reads which the suite "ci" does not run. That suite has allPages.
 	pages    []string
 	allPages bool
+	// testsBelow is the directory that has all _test.go files which the suite compiles or reads.
+	// Go compiles no test file into another package, so those elsewhere cannot change the result.
+	// If it is empty, the suite depends on all of them.
+	testsBelow string
 	// part is what the command selects, if it runs a part of the soak.
 	part part
 }
@@ -45,6 +49,9 @@ func (s suite) commandWith(seed uint64) string {
 func (s suite) dependsOn(file string) bool {
 	if s.allPages || slices.Contains(s.pages, file) {
 		return true
+	}
+	if s.testsBelow != "" && strings.HasSuffix(file, "_test.go") {
+		return strings.HasPrefix(file, path.Clean(s.testsBelow)+"/")
 	}
 	return !isDocumentation(file)
 }

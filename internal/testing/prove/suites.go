@@ -32,17 +32,17 @@ func ownSuites() []suite {
 	return []suite{
 		{name: "ci", command: ".ci/run", minutes: 30, root: true, needs: []program{micromamba}, allPages: true},
 		{name: "otlp", command: "QUORATE_SEED={seed} QUORATE_OTLP_REQUESTS=100000 go test ./internal/transfer/otlp -run RandomRequests", minutes: 2},
-		{name: "upgrade", command: "make upgrade", minutes: 5},
-		{name: "moving", command: "make moving", minutes: 5},
-		{name: "growth", command: "make growth", minutes: 5},
-		{name: "arm64", command: "make arm64", minutes: 10, needs: []program{{"qemu-aarch64", "qemu-user"}}},
-		{name: "ha-pair", command: "make ha-pair", minutes: 15},
-		{name: "outage", command: "make outage", minutes: 15, root: true, needs: []program{alertmanager}},
-		{name: "backlog", command: "make backlog", minutes: 30},
-		{name: "kubernetes", command: "make test-kubernetes", minutes: 15, root: true, needs: []program{micromamba}, pages: []string{"docs/runbook.md"}},
+		{name: "upgrade", command: "make upgrade", minutes: 5, testsBelow: "e2e"},
+		{name: "moving", command: "make moving", minutes: 5, testsBelow: "e2e"},
+		{name: "growth", command: "make growth", minutes: 5, testsBelow: "e2e"},
+		{name: "arm64", command: "make arm64", minutes: 10, testsBelow: "e2e", needs: []program{{"qemu-aarch64", "qemu-user"}}},
+		{name: "ha-pair", command: "make ha-pair", minutes: 15, testsBelow: "e2e"},
+		{name: "outage", command: "make outage", minutes: 15, testsBelow: "e2e", root: true, needs: []program{alertmanager}},
+		{name: "backlog", command: "make backlog", minutes: 30, testsBelow: "e2e"},
+		{name: "kubernetes", command: "make test-kubernetes", minutes: 15, testsBelow: "e2e", root: true, needs: []program{micromamba}, pages: []string{"docs/runbook.md"}},
 		{name: "packages", command: "make test-packages", minutes: 25, root: true, needs: forPackages, allPages: true},
-		{name: "mutants", command: "make mutants SEED={seed}", minutes: 6, root: true, needs: forFaults},
-		{name: "faults", command: "make faults DURATION=45m SEED={seed}", minutes: 50, root: true, needs: forFaults},
+		{name: "mutants", command: "make mutants SEED={seed}", minutes: 6, testsBelow: "e2e", root: true, needs: forFaults},
+		{name: "faults", command: "make faults DURATION=45m SEED={seed}", minutes: 50, testsBelow: "e2e", root: true, needs: forFaults},
 	}
 }
 
@@ -117,5 +117,16 @@ func soak(name string, minutes int, p part) suite {
 			command += " --" + option[0] + "=" + shelltext.Word(option[1])
 		}
 	}
-	return suite{name: name, command: command, minutes: minutes, part: p}
+	return suite{name: name, command: command, minutes: minutes, part: p, testsBelow: p.testsBelow()}
+}
+
+// testsBelow returns the directory of the part's tests, or "" if it may depend on any test file.
+// For example, the tests of internal/testing/lint read all of them.
+func (p part) testsBelow() string {
+	switch p.packages {
+	case nodePackage, readerPackage:
+		return p.packages
+	default:
+		return ""
+	}
 }

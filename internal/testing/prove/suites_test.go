@@ -154,6 +154,7 @@ func TestThePartsOfAStageRunEachTestOnce(t *testing.T) {
 						return s.part.stage != stage || !s.part.selects(dir, test[1], subtest)
 					})
 					require.Len(t, namesOf(parts), 1, "the parts of stage %s that run %s/%s of %s", stage, test[1], subtest, dir)
+					require.True(t, parts[0].dependsOn(file), "%s runs %s", parts[0].name, file)
 					selected[parts[0].name] = append(selected[parts[0].name], test[1])
 				}
 			}
