@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -91,8 +92,9 @@ func TestGridsGiveTheSumsOfSingleRates(t *testing.T) {
 }
 
 func limitOf(bytes int, full error) func(int) error {
+	var taken atomic.Int64
 	return func(more int) error {
-		if bytes -= more; bytes < 0 {
+		if taken.Add(int64(more)) > int64(bytes) {
 			return full
 		}
 		return nil

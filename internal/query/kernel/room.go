@@ -12,7 +12,7 @@ type Room struct {
 	// MaxValues is the maximum number of values in the result.
 	MaxValues int
 	// Take reserves memory before it is allocated. Negative bytes give it back. Its error
-	// ends the evaluation. Nil means no limit.
+	// ends the evaluation. Several goroutines may call it at once. Nil means no limit.
 	Take func(bytes int) error
 	// TakeStates is told how many bytes the states of one result will have, as far as that is
 	// known. They are not kept, so they do not add up as rows do. Nil means no limit.
