@@ -82,7 +82,11 @@ func (e *endpoint) Store(_ context.Context, m writepath.Message) (writepath.Resu
 			e.samples = append(e.samples, line)
 		}
 		for _, x := range series.Exemplars {
-			e.samples = append(e.samples, fmt.Sprintf("exemplar of %s: %s=%s %v@%d", name, x.Labels[0].Name, x.Labels[0].Value, x.Value, x.Timestamp))
+			pairs := make([]string, len(x.Labels)) // OpenMetrics allows none
+			for i, l := range x.Labels {
+				pairs[i] = l.Name + "=" + l.Value
+			}
+			e.samples = append(e.samples, fmt.Sprintf("exemplar of %s: %s %v@%d", name, strings.Join(pairs, ","), x.Value, x.Timestamp))
 		}
 	}
 	for _, m := range request.Metadata {

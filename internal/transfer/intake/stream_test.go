@@ -295,6 +295,7 @@ func FuzzBodies(f *testing.F) {
 	} {
 		f.Add(uint8(i), []byte(body))
 	}
+	f.Add(uint8(0), []byte("a 1 # {} 1"))
 	f.Fuzz(func(t *testing.T, format uint8, body []byte) {
 		e := new(endpoint)
 		h := formats[int(format)%len(formats)](configFor(t, e))
