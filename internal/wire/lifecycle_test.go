@@ -2,6 +2,7 @@ package wire
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -115,12 +116,17 @@ func FuzzLifecycleCommands(f *testing.F) {
 	d, s := testDeletion(), testSeal()
 	file := SealedFile{Bytes: 1}
 	f.Add(d.Append(nil))
+	f.Add((&Deletion{Matchers: []*labels.Matcher{{}}}).Append(nil))
 	f.Add(s.Append(nil))
 	f.Add((&Seal{Purge: testPurge()}).Append(nil))
 	f.Add(file.Append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if d, err := DecodeDeletion(data); err == nil {
-			require.NoError(t, d.Check())
+			if slices.ContainsFunc(d.Matchers, isBlank) { // logs of older releases may have one
+				require.ErrorContains(t, d.Check(), "neither a label name nor a value")
+			} else {
+				require.NoError(t, d.Check())
+			}
 			again, err := DecodeDeletion(d.Append(nil))
 			require.NoError(t, err)
 			require.Equal(t, d.Append(nil), again.Append(nil))
