@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,11 +120,15 @@ func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
 			seeds = append(seeds, fmt.Sprint(testsize.Seed(t, uint64(2+len(seeds)))))
 		}
 	}
+	// A cluster needs ever more CPU time as its days add up, which testserver.Admit cannot foresee.
+	running := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	for _, text := range seeds {
 		t.Run(text, func(t *testing.T) {
 			if len(seeds) > 1 { // a parallel subtest starts after all other tests, and this one is long
 				t.Parallel()
 			}
+			running <- struct{}{}
+			t.Cleanup(func() { <-running })
 			seed, err := strconv.ParseUint(text, 10, 64)
 			require.NoError(t, err)
 			runRetentionModel(t, seed)
