@@ -34,6 +34,7 @@ func shardStages(t *testing.T) map[string]*clusterstate.State {
 	note("no bucket", asItIs)
 	open(metatest.Hours(0, 24))
 	note("unwritten", unwritten)
+	note("unmarked", unwritten)
 	note("open", asItIs)
 	leader.Must(t, metatest.SealedAs(1, 1, metatest.SealOf(), 2)...)
 	note("sealed", asItIs)
@@ -50,6 +51,10 @@ func shardStages(t *testing.T) map[string]*clusterstate.State {
 	leader = metatest.NewCluster(t)
 	open(metatest.Hours(24, 48))
 	note("another day", asItIs)
+	note("unmarked tomorrow", unwritten)
+	for _, name := range []string{"unmarked", "unmarked tomorrow"} {
+		stages[name].Cluster.Format = 10 // leaders take writes without the metadata
+	}
 	return stages
 }
 
@@ -100,6 +105,9 @@ func TestProtocol40APointHasEachShardInAStateThatItHad(t *testing.T) {
 		until    int64
 	}{
 		{"a set without writes needs no tail", first, "unwritten", none, "open 1", now},
+		{"nor does one whose time has not begun", first, "unmarked tomorrow", none, "open 1", now},
+		{"a set that is not yet marked as written", first, "unmarked", base(now), "open 1, new tail", now},
+		{"such a set without a tail", round{"no bucket", none, before}, "unmarked", none, "open 1", before},
 		{"a tail of this round", wasOpen, "open", base(now), "open 1, new tail", now},
 		{"a late tail", wasOpen, "open", base(before + 5), "open 1, new tail", before + 5},
 		{"a tail older than the previous one", wasOpen, "open", base(before - 5), "open 1, old tail", before},

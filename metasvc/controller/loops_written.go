@@ -14,7 +14,7 @@ import (
 // do not treat them as empty.
 func planWritten(v view) (actions []Action) {
 	for _, set := range clusterstate.ByKey(v.state.Sets) {
-		if set.Unwritten && set.State == clusterstate.ReplicaSetOpen && v.takesUnconfirmedWrites(set) && v.hasBegun(set) {
+		if set.Unwritten && set.State == clusterstate.ReplicaSetOpen && v.mayHaveUnconfirmedWrites(set) {
 			actions = append(actions, action(LoopBounds, fmt.Sprintf("mark set %d as written: its time begins", set.ID), clusterstate.MarkWritten{Set: set.ID}))
 		}
 	}
@@ -29,16 +29,14 @@ func (v view) mayWriteUnseen(set *clusterstate.ReplicaSet) bool {
 	}
 	h := v.health(set)
 	mayRun := len(set.Members) - h.Count(health.Lost) - h.Count(health.Broken)
-	return v.hasBegun(set) || mayRun >= health.Majority(len(set.Members))
+	return v.mayHaveUnconfirmedWrites(set) || mayRun >= health.Majority(len(set.Members))
 }
 
 func (v view) takesUnconfirmedWrites(set *clusterstate.ReplicaSet) bool {
 	return set.TakesUnconfirmedWrites(v.state.Buckets[set.Bucket], v.state.Format())
 }
 
-// hasBegun reports whether a node with a correct clock may have accepted a sample of a set's time.
-func (v view) hasBegun(set *clusterstate.ReplicaSet) bool {
+func (v view) mayHaveUnconfirmedWrites(set *clusterstate.ReplicaSet) bool {
 	bucket := v.state.Buckets[set.Bucket]
-	p := v.state.Policies[bucket.Policy]
-	return bucket.Range.Start <= max(p.Reach, v.now.Add(p.FutureBound+clusterstate.ClockTolerance).UnixMilli())
+	return set.MayHaveUnconfirmedWrites(bucket, v.state.Policies[bucket.Policy], v.state.Format(), v.now)
 }

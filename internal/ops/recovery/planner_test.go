@@ -110,3 +110,18 @@ func TestAFutureSetIsNotPromisedToBeEmpty(t *testing.T) {
 		require.Equal(t, c.future, p.Future, name)
 	}
 }
+
+func TestAnUnmarkedSetIsPromisedToBeEmptyOnlyBeforeItsTime(t *testing.T) {
+	leader := metatest.NewCluster(t)
+	leader.Must(t, metatest.PlanOn(metatest.Hours(24, 48), "n1"), clusterstate.ReportFormed{Set: 1, Replica: 2})
+	state := leader.Machine.Snapshot()
+	state.Cluster.Format = 10 // leaders take writes without the metadata
+	set := state.Sets[1]
+	set.Unwritten = true
+	for hour, mayLose := range map[int64]bool{12: false, 25: true} {
+		pl := &planner{Survey: Survey{Map: clusterstate.MapOf(state), Now: time.UnixMilli(hour * metatest.Hour)}}
+		p := &Set{MayLoseWrites: true}
+		pl.excuse(p, set, state.Policies[1])
+		require.Equal(t, mayLose, p.MayLoseWrites, "at hour %d", hour)
+	}
+}
