@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/health"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -123,7 +124,7 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int6
 		}
 		until = 0
 	case waits:
-	case last.Sealed != nil || c.isEmpty(b, last):
+	case last.Sealed != nil || health.WritesInState(c.current, last).ProvenNone(time.UnixMilli(c.point.Start)):
 		c.add(b, c.current, sets, nil)
 		return c.point.Start
 	case tail != nil && tail.Time == c.point.Start:
@@ -142,15 +143,6 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int6
 	}
 	c.add(b, c.current, []*clusterstate.ReplicaSet{empty}, nil)
 	return until
-}
-
-// isEmpty reports whether the metadata prove that a set had acknowledged no write when the round began.
-func (c *composer) isEmpty(b *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) bool {
-	s := c.current
-	if !set.KnownUnwritten(s.Index) {
-		return false
-	}
-	return !set.MayHaveUnconfirmedWrites(b, s.Policies[b.Policy], s.Format(), time.UnixMilli(c.point.Start))
 }
 
 // notAhead returns the time of an earlier round as one before this round. If the clock has gone back,

@@ -2,7 +2,6 @@ package clusterstate
 
 import (
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
@@ -64,10 +63,9 @@ func (s *ReplicaSet) replacedByRefounding(format quorate.Format) []Member {
 	return withMember(s.Holders(), givenUp)
 }
 
-// KnownUnwritten reports whether the metadata at an index prove that the set has never
-// accepted a write. Restored metadata prove nothing about older sets, because the
-// record of the first write may be among the lost entries. It speaks only of writes whose
-// leader could reach the metadata; see MayHaveUnconfirmedWrites.
+// KnownUnwritten reports whether the metadata at an index prove that the set has never been
+// marked as written. Restored metadata prove nothing about older sets, because the mark may be
+// among the lost entries. A set that TakesUnconfirmedWrites may have samples before its mark.
 func (s *ReplicaSet) KnownUnwritten(index uint64) bool {
 	return s.Unwritten && uint64(s.ID)>>counterShift == Epoch(index)
 }
@@ -82,14 +80,4 @@ const unconfirmedWritesFormat quorate.Format = 10
 // written.
 func (s *ReplicaSet) TakesUnconfirmedWrites(bucket *BucketRecord, format quorate.Format) bool {
 	return format >= unconfirmedWritesFormat && (!s.Unwritten || s.Base == 0 && !bucket.OnDemand)
-}
-
-// MayHaveUnconfirmedWrites reports whether a formed set takes such writes, and a node with a correct
-// clock may have accepted a sample of its time. Unwritten then proves nothing: the metadata leader
-// marks the set only in its next pass (PROTOCOL 36).
-func (s *ReplicaSet) MayHaveUnconfirmedWrites(bucket *BucketRecord, policy *Policy, format quorate.Format, now time.Time) bool {
-	if s.State == ReplicaSetForming || !s.TakesUnconfirmedWrites(bucket, format) {
-		return false
-	}
-	return bucket.Range.Start <= max(policy.Reach, now.Add(policy.FutureBound+ClockTolerance).UnixMilli())
 }

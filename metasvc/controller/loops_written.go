@@ -37,6 +37,5 @@ func (v view) takesUnconfirmedWrites(set *clusterstate.ReplicaSet) bool {
 }
 
 func (v view) mayHaveUnconfirmedWrites(set *clusterstate.ReplicaSet) bool {
-	bucket := v.state.Buckets[set.Bucket]
-	return set.MayHaveUnconfirmedWrites(bucket, v.state.Policies[bucket.Policy], v.state.Format(), v.now)
+	return health.WritesInState(v.state, set).MayBeUnconfirmed(v.now)
 }

@@ -30,4 +30,9 @@
 //	LacksSpace   during a seal, for moves   does not count      does not count     counts
 //
 // (*) It holds up the seal of an overlay. An absent member never counts, and holds up nothing.
+//
+// # Empty sets
+//
+// [Writes] answers whether a set may have samples. If it provably has none, a backup needs no tail
+// of it, and a recovery loses nothing.
 package health

@@ -271,20 +271,12 @@ func (pl *planner) empty(p *Set, set *metasvc.ReplicaSet, policy *metasvc.Policy
 func (pl *planner) excuse(p *Set, set *metasvc.ReplicaSet, policy *metasvc.Policy) {
 	switch {
 	case p.NewestSample != nil:
-	case pl.isEmpty(set, policy):
+	case health.WritesInMap(pl.Map, set).ProvenNone(pl.Now):
 		p.MayLoseWrites, p.Why = false, "it has never accepted a write"
 		p.Command.LostUntil, p.Command.IfUnwritten = 0, true
 	case p.MayLoseWrites && p.Start > max(policy.Reach, pl.Now.Add(policy.FutureBound).UnixMilli()):
 		p.Why = whyFuture
 	}
-}
-
-// isEmpty reports whether the metadata prove that a set has acknowledged no write.
-func (pl *planner) isEmpty(set *metasvc.ReplicaSet, policy *metasvc.Policy) bool {
-	if !set.KnownUnwritten(pl.Map.Version) {
-		return false
-	}
-	return !set.MayHaveUnconfirmedWrites(&pl.Map.BucketOf(set).BucketRecord, policy, pl.Map.Format(), pl.Now)
 }
 
 // warnings says what the operator has to do after the recovery.

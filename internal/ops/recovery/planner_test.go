@@ -91,8 +91,8 @@ func TestADamagedSealedFileIsTheLastChoice(t *testing.T) {
 
 func TestAFutureSetIsNotPromisedToBeEmpty(t *testing.T) {
 	survivor := metasvc.Member{Node: quorate.NodeID{Name: "n1"}, Replica: 1}
-	set := &metasvc.ReplicaSet{Members: []metasvc.Member{survivor, {Replica: 2}, {Replica: 3}}}
 	m := clusterstate.MapOf(metatest.RichState(t).Snapshot())
+	set := &metasvc.ReplicaSet{Bucket: m.Buckets(1)[0].ID, Members: []metasvc.Member{survivor, {Replica: 2}, {Replica: 3}}}
 	for name, c := range map[string]struct {
 		start  time.Duration
 		newest *int64
