@@ -31,6 +31,16 @@ func TestProtocol36ASetCountsAsWrittenWhenItsTimeBegins(t *testing.T) {
 	require.False(t, w.state().Sets[id].Unwritten)
 }
 
+func TestProtocol36ASetCountsAsWrittenAlsoIfItsSealBeginsFirst(t *testing.T) {
+	w, id := wardWithTomorrow(t)
+	w.now = time.UnixMilli(72 * metatest.Hour) // the metadata were away for the set's whole day
+	w.settle(func(_ Config, v view) ([]Action, error) { return planSeal(v) })
+	require.NotNil(t, w.state().Sets[id].Sealing())
+
+	w.settle(func(_ Config, v view) ([]Action, error) { return planWritten(v), nil })
+	require.False(t, w.state().Sets[id].Unwritten)
+}
+
 func TestProtocol36ASilentMajorityIsNotRefounded(t *testing.T) {
 	for name, tc := range map[string]struct {
 		removed, begun bool

@@ -31,6 +31,9 @@ func WritesInMap(m *clusterstate.Map, set *clusterstate.ReplicaSet) Writes {
 
 // ProvenNone reports whether the set cannot have acknowledged a write until now.
 func (w Writes) ProvenNone(now time.Time) bool {
+	if sealed := w.set.Sealed; sealed != nil && sealed.File.Samples > 0 {
+		return false // its seal, or that of its base, came before the mark
+	}
 	return w.set.KnownUnwritten(w.index) && !w.MayBeUnconfirmed(now)
 }
 
