@@ -219,6 +219,24 @@ func TestStatesThatBreakAnInvariantDoNotOpen(t *testing.T) {
 	}
 }
 
+func TestAStateOpensOnlyInTheVersionOfItsFormat(t *testing.T) {
+	for format := quorate.OldestFormat; format <= quorate.NewestFormat; format++ {
+		s := metatest.RichState(t).Snapshot()
+		cluster := *s.Cluster
+		cluster.Format = format
+		s.Cluster = &cluster
+		payload := clusterstate.AppendState(nil, s)
+		own := payload[0]
+		for other := quorate.OldestFormat; other <= quorate.NewestFormat; other++ {
+			payload[0] = other.Versions().Metadata // several versions have the same fields
+			_, err := clusterstate.DecodeState(payload, s.Index)
+			if opened := err == nil; opened != (payload[0] == own) {
+				t.Errorf("a state of format %d in version %d: error %v", format, payload[0], err)
+			}
+		}
+	}
+}
+
 func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range metatest.EveryCommand() {
 		f.Add(clusterstate.EncodeCommand(c))
@@ -264,7 +282,7 @@ func FuzzDecodeState(f *testing.F) {
 			return
 		}
 		if again := clusterstate.AppendState(nil, s); len(b) > 0 && !bytes.Equal(again, b) {
-			t.Fatalf("the state encodes to other bytes")
+			t.Fatalf("the state encodes to other bytes:\n%x\n%x", again, b)
 		}
 		clusterstate.MapOf(s)
 	})

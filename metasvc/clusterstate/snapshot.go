@@ -86,6 +86,10 @@ func DecodeState(payload []byte, index uint64) (*State, error) {
 		return nil, tooOld(e.Cluster.Format)
 	}
 	s.Last, s.Cluster, s.Forgotten, s.Tombstones = e.Last, e.Cluster, e.Forgotten, e.Tombstones
+	// The state is saved in its format's version, which may lack fields of another.
+	if want := s.Format().Versions().Metadata; version != want {
+		return nil, fmt.Errorf("%w: a state of format %d must have version %d, not %d", ErrCorrupt, s.Format(), want, version)
+	}
 	var order orderCheck
 	for _, n := range e.Nodes {
 		order.next("node", n.Number)
