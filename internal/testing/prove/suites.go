@@ -54,6 +54,8 @@ const (
 	queriesTest   = "RepeatedQueries"
 	retentionTest = "RetentionsThatChange"
 	kernelTests   = "Protocol25"
+	// expressionTests take about half of the time of the reader's other tests.
+	expressionTests = "ExpressionsUnderChurn|NestedExpressions|Protocol46"
 )
 
 // soakSuites are the long form of the stages of .ci/run, except race.
@@ -65,9 +67,9 @@ func soakSuites() []suite {
 	}
 	return []suite{
 		soak("simulation", 8, part{stage: "simulation"}),
-		soak("test-queries", 55, part{stage: "test", packages: nodePackage, run: queriesTest}),
-		soak("test-node", 25, part{stage: "test", packages: nodePackage, skip: queriesTest}),
-		soak("test-reader", 20, part{stage: "test", packages: readerPackage}),
+		soak("test-queries", 40, part{stage: "test", packages: nodePackage, run: queriesTest}),
+		soak("test-node", 35, part{stage: "test", packages: nodePackage, skip: queriesTest}),
+		soak("test-reader", 25, part{stage: "test", packages: readerPackage}),
 		soak("test-rest", 12, part{stage: "test", except: nodePackage + " " + readerPackage}),
 		e2e("e2e-1", 55, part{stage: "e2e", run: "^TestA"}),
 		e2e("e2e-2", 55, part{stage: "e2e", skip: "^TestA"}),
@@ -81,8 +83,9 @@ func raceSuites() []suite {
 	return slices.Concat(
 		[]suite{
 			soak("race-rest", 50, part{stage: "race", except: nodePackage + " " + readerPackage}),
-			soak("race-reader-1", 55, part{stage: "race", packages: readerPackage, run: kernelTests}),
-			soak("race-reader-2", 50, part{stage: "race", packages: readerPackage, skip: kernelTests}),
+			soak("race-reader-1", 70, part{stage: "race", packages: readerPackage, run: kernelTests}),
+			soak("race-reader-2", 75, part{stage: "race", packages: readerPackage, run: expressionTests}),
+			soak("race-reader-3", 60, part{stage: "race", packages: readerPackage, skip: kernelTests + "|" + expressionTests}),
 			soak("race-node", 60, part{stage: "race", packages: nodePackage, skip: queriesTest + "|" + retentionTest}),
 		},
 		splitRace("race-retention", 45, retentionTest, "0-4", "5-9"),
