@@ -82,14 +82,10 @@ func DecodeState(payload []byte, index uint64) (*State, error) {
 	if err := r.Finish(ErrCorrupt, "state"); err != nil {
 		return nil, err
 	}
-	if e.Cluster != nil && e.Cluster.Format > quorate.NewestFormat {
-		return nil, tooOld(e.Cluster.Format)
+	if err := checkStateFormat(e.Cluster.format(), version); err != nil {
+		return nil, err
 	}
 	s.Last, s.Cluster, s.Forgotten, s.Tombstones = e.Last, e.Cluster, e.Forgotten, e.Tombstones
-	// The state is saved in its format's version, which may lack fields of another.
-	if want := s.Format().Versions().Metadata; version != want {
-		return nil, fmt.Errorf("%w: a state of format %d must have version %d, not %d", ErrCorrupt, s.Format(), want, version)
-	}
 	var order orderCheck
 	for _, n := range e.Nodes {
 		order.next("node", n.Number)
@@ -147,6 +143,18 @@ func DecodeState(payload []byte, index uint64) (*State, error) {
 		return nil, fmt.Errorf("%w: a node stands twice", ErrCorrupt)
 	}
 	return s, s.Check()
+}
+
+// checkStateFormat returns an error for a format that this binary does not know, or that has another
+// version. A state is saved in its format's version, which may lack the fields of another.
+func checkStateFormat(format quorate.Format, version uint8) error {
+	if format > quorate.NewestFormat {
+		return tooOld(format)
+	}
+	if want := format.Versions().Metadata; version != want {
+		return fmt.Errorf("%w: a state of format %d must have version %d, not %d", ErrCorrupt, format, want, version)
+	}
+	return nil
 }
 
 // orderCheck returns an error for a table whose numbers do not rise, so that each
