@@ -64,6 +64,15 @@ func (c *Contents) Tail(set quorate.ReplicaSetID) *Tail {
 	return &c.Tails[at]
 }
 
+// Through returns a time (ms) before which all shards have every acknowledged write, or 0.
+func (c *Contents) Through() int64 {
+	through := c.Start
+	for _, l := range c.Behind {
+		through = min(through, l.Time)
+	}
+	return through
+}
+
 // SealedFile returns the object of a sealed set.
 func SealedFile(set *clusterstate.ReplicaSet) File {
 	file := tsdbshard.SealedFileInfo(set.Sealed.File)
@@ -141,10 +150,7 @@ func (f *Folder) Prepare(ctx context.Context, p *Point, number uint64, known Fil
 		_, _ = io.WriteString(sealed, file.Name) // a hash does not fail
 	}
 	p.Sealed = [16]byte(sealed.Sum(nil))
-	p.Ref = Ref{Cluster: f.Cluster, Number: number, End: now().UnixMilli(), Through: p.Start}
-	for _, l := range p.Behind {
-		p.Ref.Through = min(p.Ref.Through, l.Time)
-	}
+	p.Ref = Ref{Cluster: f.Cluster, Number: number, End: now().UnixMilli(), Through: p.Through()}
 	hash := sha256.Sum256(encode(pointMagic, pointCodec, &p.Contents))
 	p.Ref.hash = [8]byte(hash[:])
 	return nil

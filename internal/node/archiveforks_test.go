@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,11 +85,77 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	testwait.For(t, "a failing store not to count as a loss", func() bool { return strings.Contains(n.archive.taker.Status().Waits, "injected") })
 	s.store.Set(faultstore.Faults{})
 	awaitAllRight(t, n)
-	for _, n := range []*Node{n, s.start(s.restoring(1, config.Restore{})...)[0]} {
+	requireAll := func(n *Node) {
 		require.Equal(t, want, exported(t, n, "acme"))
 		require.Equal(t, []string{"a"}, jobsOf(t, n, "later"))
 		require.Equal(t, []string{"b"}, jobsOf(t, n, "other"))
 	}
+	restored := s.start(s.restoring(1, config.Restore{})...)[0]
+	t.Log("the node that took the forks back")
+	requireAll(n)
+	t.Log("the node restored from", restored.meta.Client.Map().Cluster.Origin)
+	requireAll(restored)
+}
+
+// samplelessStore stores points, and no samples while it is failing.
+type samplelessStore struct {
+	store.Store
+	failing *atomic.Bool
+}
+
+func (s samplelessStore) Put(ctx context.Context, name string, size int64, content io.Reader) error {
+	if s.failing.Load() && strings.Contains(name, "/sets/") {
+		return faultstore.ErrInjected
+	}
+	return s.Store.Put(ctx, name, size, content)
+}
+
+func TestProtocol43PointsNameAnEndedForkUntilTheyHaveItsSamples(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	uploads := samplelessStore{s.sound, new(atomic.Bool)}
+	s.store = faultstore.New(uploads, s.clock.Now, 1)
+	settings := s.settings(1)[0]
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now(), "a")
+	backUp(t, n, "early")
+	older := snapshot(t, n)
+	n = s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now().Add(-5*day), "b")
+	checkArchive(t, n, "")
+	require.NoError(t, n.Close())
+
+	n = s.start(older)[0]
+	awaitArchive(t, n, "the fork", func(s admin.ArchiveStatus) bool { return s.Forks > 0 && isCurrent(s) })
+	uploads.failing.Store(true)
+	require.Empty(t, takeBack(t, n, ""))
+	require.Equal(t, []string{"a", "b"}, jobsOf(t, n, "acme"))
+	awaitNewPoints := func() {
+		for range 2 { // a collection begins after a point, and ends soon
+			since := s.clock.Now()
+			awaitArchive(t, n, "a new point", func(s admin.ArchiveStatus) bool { return s.Rounds != nil && s.Rounds.Written.After(since) })
+		}
+	}
+	requireNamed := func() {
+		awaitNewPoints()
+		_, err := s.launch(t.Context(), s.restoring(1, config.Restore{})[0])
+		require.ErrorContains(t, err, "several histories")
+	}
+	requireNamed()
+	awaitProblemWith(t, n, "archive/late", "samples that were taken back")
+	require.NoError(t, n.Close())
+
+	n = s.start(older)[0] // a new leader knows the fork only from the last point
+	requireNamed()
+	s.clock.Move(2 * time.Hour)
+	requireNamed()
+	require.Zero(t, n.archive.backups.Status().Collected)
+	require.Empty(t, n.archive.backups.Status().Uncollected, "no collection was even tried")
+
+	uploads.failing.Store(false)
+	awaitAllRight(t, n)
+	require.Equal(t, []string{"a", "b"}, jobsOf(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+	awaitArchive(t, n, "a collection", func(s admin.ArchiveStatus) bool { return !s.Rounds.Collected.IsZero() })
 }
 
 // interruptedStore calls a function once, within the next listing of points.
@@ -107,7 +175,7 @@ func (s interruptedStore) List(ctx context.Context, folder string) ([]store.Obje
 	return s.Store.List(ctx, folder)
 }
 
-func TestProtocol43APointInWhichAForkHasEndedHasItsSamples(t *testing.T) {
+func TestProtocol43AForkThatEndsDuringARoundGetsAnotherRound(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	interrupted := interruptedStore{s.sound, make(chan func(), 1)}
@@ -122,7 +190,7 @@ func TestProtocol43APointInWhichAForkHasEndedHasItsSamples(t *testing.T) {
 	backUp(t, n, "late")
 	require.NoError(t, n.Close())
 
-	older.Archive.Every = time.Hour // no later round makes up for it
+	older.Archive.Every = time.Hour // no regular round makes up for it
 	n = s.start(older)[0]
 	awaitArchive(t, n, "the fork", func(s admin.ArchiveStatus) bool { return s.Forks > 0 && isCurrent(s) && !s.Rounds.Surveying })
 	interrupted.by <- func() { takeBack(t, n, "") } // a round lists the points after its uploads

@@ -34,7 +34,7 @@ func (t *tenure) audit(ctx context.Context, state *clusterstate.State, backgroun
 	if a.failed.Swap(false) {
 		a.due = a.began.Add(firstAuditAfter)
 	}
-	collects := !now.Before(a.due) && len(state.Cluster.History.Forks) == 0
+	collects := !now.Before(a.due) && len(t.chain.forks) == 0
 	// Uploads that are under way may make earlier points whole again.
 	status := t.Status()
 	pause := listEvery

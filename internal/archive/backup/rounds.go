@@ -47,6 +47,7 @@ type chain struct {
 	metadata archive.File
 	number   uint64
 	uploads  *uploads
+	forks    seenForks
 	// basis are the metadata from which the last point of this tenure was composed, or nil.
 	basis *clusterstate.State
 	// checked is when a point's objects were last looked for. It is zero if the next round must do that.
@@ -138,7 +139,10 @@ func (t *tenure) isOutdated() bool {
 		return false
 	}
 	before := t.chain.basis
-	return len(before.Cluster.History.Forks) != len(m.Cluster.History.Forks) || slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool {
+	if len(before.Cluster.History.Forks) != len(m.Cluster.History.Forks) || t.chain.forks.hasNewEnd(&m.Cluster.History) {
+		return true
+	}
+	return slices.ContainsFunc(m.Sets(), func(set *metasvc.ReplicaSet) bool {
 		if set.ModIndex <= before.Index {
 			return false
 		}
@@ -168,12 +172,14 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 		checked = now
 		o.lost, err = t.mend(ctx, p, state)
 	}
-	if err == nil {
-		err = t.write(ctx, p)
-	}
 	if err != nil {
 		return outcome{err: err}
 	}
+	c.forks.nameIn(p)
+	if err := t.write(ctx, p); err != nil {
+		return outcome{err: err}
+	}
+	c.forks.forgetStored(p)
 	if c.previous != nil && (c.previous.Ref.Through == 0) != (p.Ref.Through == 0) {
 		t.doubt(0) // earlier points may share what was lost, or what is back
 	}
@@ -188,7 +194,7 @@ func (t *tenure) compose(ctx context.Context) (*archive.Point, *clusterstate.Sta
 	if err := t.cfg.Client.ConfirmMap(ctx); err != nil {
 		return nil, nil, err
 	}
-	forks := t.cfg.Client.Map().Cluster.History.Forks
+	c.forks.beginRound(&t.cfg.Client.Map().Cluster.History, start)
 	tails, archived := c.uploads.gather(ctx, c.previous, start)
 	if err := t.noteFiles(ctx, c.marker, clusterstate.FileArchived, archived); err != nil {
 		return nil, nil, err
@@ -202,9 +208,6 @@ func (t *tenure) compose(ctx context.Context) (*archive.Point, *clusterstate.Sta
 	}
 	if state.Cluster.Archive.Marker != c.marker || !t.lasts() {
 		return nil, nil, errDeposed
-	}
-	if slices.ContainsFunc(forks, func(f clusterstate.Fork) bool { return !state.Cluster.History.Keeps(f) }) {
-		return t.compose(ctx) // the uploads may lack samples of a fork that has ended since
 	}
 	p, err := archive.Compose(state, tails, c.previous, start)
 	if err != nil && c.previous != nil { // it may be of a history that the metadata have abandoned
@@ -275,6 +278,7 @@ func (t *tenure) open(ctx context.Context) (*chain, error) {
 	}
 	if c.previous != nil {
 		c.metadata, c.number = c.previous.Metadata, c.previous.Ref.Number
+		c.forks.add(c.previous.State.Cluster.History.Forks)
 	}
 	if c.marker == (clusterstate.ArchiveMarker{}) {
 		if err := t.begin(ctx, c); err != nil {
