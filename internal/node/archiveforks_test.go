@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/testing/faultstore"
@@ -349,4 +352,38 @@ func TestAFlushAfterAChangeOfMembersIsNoFork(t *testing.T) {
 	require.Positive(t, checkArchive(t, n, "").Found)
 	require.NoError(t, n.meta.Client.ConfirmMap(t.Context()))
 	require.Empty(t, n.meta.Client.Map().Cluster.History.Forks)
+}
+
+// A fork whose loss is accepted ends with what cannot be read, so this node's disk must not be a cause of that.
+func TestProtocol43ATailIsReadWithoutWritingToTheDisk(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	n := s.start(s.settings(1)...)[0]
+	write(t, n, "acme", s.clock.Now(), "in a block")
+	n.flushAll(t)
+	testwait.For(t, "the upload of the block", func() bool { return len(s.objects(n, "sets/*/*.qdelta")) > 0 })
+	write(t, n, "acme", s.clock.Now(), "in the log")
+	checkArchive(t, n, "")
+	point, err := n.archive.backups.Newest(t.Context())
+	require.NoError(t, err)
+
+	scratch := t.TempDir()
+	archived, err := salvage.OpenArchived(t.Context(), s.folder(n), point, scratch, n.options.Logger)
+	require.NoError(t, err)
+	defer archived.Close()
+	require.NoError(t, os.Remove(scratch)) // nothing can be created there, as on a full disk
+
+	var losses salvage.Losses
+	var series uint64
+	for _, source := range archived.Sources(math.MinInt64, math.MaxInt64, nil) {
+		content, err := source.Open(t.Context(), &losses)
+		require.NoError(t, err)
+		require.Empty(t, losses.Lines())
+		for _, tenant := range content.Tenants {
+			count, _ := content.Count(tenant)
+			series += count
+		}
+		require.NoError(t, content.Close())
+	}
+	require.EqualValues(t, 2, series)
 }

@@ -1,11 +1,14 @@
 package salvage
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -66,13 +69,11 @@ func (a *Archived) Sources(mint, maxt int64, selectors [][]*labels.Matcher) (sou
 }
 
 func (a *Archived) openTail(ctx context.Context, tail *archive.Tail, lost func(error)) (*Content, error) {
-	empty, err := os.MkdirTemp(a.scratch, "quorate-tail-") // all blocks are missing there, and so are read in place
-	if err != nil {
-		return nil, err
-	}
-	defer os.Remove(empty) //nolint:errcheck // it takes no space
+	// All blocks are missing in a directory that does not exist, and so are read in place. Creating one
+	// could fail on a full disk, and every error here counts as a loss.
+	absent := filepath.Join(cmp.Or(a.scratch, os.TempDir()), "quorate-tail-"+rand.Text())
 	shard, err := tsdbshard.NewSalvage(tsdbshard.Config{
-		Dir: empty, Set: tail.Set, Cache: block.NewCache(cacheBytes),
+		Dir: absent, Set: tail.Set, Cache: block.NewCache(cacheBytes),
 		Remote: func(f tsdbshard.FileInfo) durable.RemoteFile { return a.reader.Open(tail.Set, f) },
 	}, lost)
 	if err != nil {
