@@ -78,7 +78,8 @@ type ctlArchiveGiveUp struct{ forkFlags }
 
 func (c *ctlArchiveGiveUp) run(ctx context.Context, p process) error {
 	const plan = "Nothing was changed. Add --yes to give up the samples that only these points have.\n"
-	return c.settle(ctx, p, "archive/give-up", url.Values{"kept": {"true"}}, plan, func(admin.Forks) string { return "These points are given up. They expire like any other.\n" })
+	const done = "These points are given up. After the next complete point, they expire like any other.\n"
+	return c.settle(ctx, p, "archive/give-up", url.Values{"kept": {"true"}}, plan, func(admin.Forks) string { return done })
 }
 
 // describeForks returns forks as a table.

@@ -65,7 +65,7 @@ func TestProtocol43WhatARolledBackDiskLacksIsKeptAndTakenBack(t *testing.T) {
 	// Its set and its tenant get the numbers of those that it has lost.
 	n = s.start(older)[0]
 	write(t, n, "other", s.clock.Now().Add(-5*day), "b")
-	checkArchive(t, n, "")
+	require.Empty(t, checkArchive(t, n, "").Incomplete)
 	awaitProblemWith(t, n, "archive/fork", "Command:quorate ctl archive take-back ")
 	_, answer := n.client().Request(t, http.MethodGet, n.instant("m"), nil, "X-Scope-OrgID", "acme")
 	require.Contains(t, answer, "samples_in_archive")
@@ -145,13 +145,15 @@ func TestProtocol43PointsNameAnEndedForkUntilTheyHaveItsSamples(t *testing.T) {
 		require.ErrorContains(t, err, "several histories")
 	}
 	requireNamed()
-	awaitProblemWith(t, n, "archive/late", "samples that were taken back")
+	awaitProblem(t, n, "archive/ended-fork", true)
 	require.NoError(t, n.Close())
 
 	n = s.start(older)[0] // a new leader knows the fork only from the last point
 	requireNamed()
 	s.clock.Move(2 * time.Hour)
 	requireNamed()
+	awaitProblem(t, n, "archive/late", true)
+	awaitProblem(t, n, "archive/ended-fork", true)
 	require.Zero(t, n.archive.backups.Status().Collected)
 	require.Empty(t, n.archive.backups.Status().Uncollected, "no collection was even tried")
 
@@ -199,7 +201,9 @@ func TestProtocol43AForkThatEndsDuringARoundGetsAnotherRound(t *testing.T) {
 	interrupted.by <- func() { takeBack(t, n, "") } // a round lists the points after its uploads
 	backUp(t, n, "whole")
 	awaitAllRight(t, n)
-	require.Equal(t, []string{"a", "b"}, jobsOf(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+	for _, choice := range []config.Restore{{}, {Backup: "whole"}} {
+		require.Equal(t, []string{"a", "b"}, jobsOf(t, s.start(s.restoring(1, choice)...)[0], "acme"), choice)
+	}
 }
 
 func TestProtocol43TwoWritersNoticeEachOtherAndARestoreDoesNotChoose(t *testing.T) {

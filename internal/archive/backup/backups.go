@@ -63,7 +63,8 @@ func (s *Service) checkUnused(ctx context.Context, name string) error {
 	return err
 }
 
-// complete runs rounds until a point has every write from before the first of them.
+// complete runs rounds until a point has every write from before the first of them, and the
+// samples of all forks that have ended.
 func (s *Service) complete(ctx context.Context) outcome {
 	var first int64
 	late := outcome{err: errNoRound}
@@ -74,8 +75,11 @@ func (s *Service) complete(ctx context.Context) outcome {
 		}
 		switch status := s.Status(); {
 		case errors.Is(o.err, errNoRound):
-		case o.err != nil || o.point.Ref.Through >= first || len(o.point.Behind) == 0:
+		case o.err != nil:
 			return o
+		case !o.lacksFork && (o.point.Ref.Through >= first || len(o.point.Behind) == 0):
+			return o
+		case len(o.point.Behind) == 0: // a fork has ended during the round
 		case status == nil:
 		case len(status.Lost) > 0:
 			o.err = quorate.Errorf(quorate.Unavailable, "neither the archive nor a node has the whole file of %s, such as set %d; quorate ctl status says what to do",

@@ -60,7 +60,9 @@ type outcome struct {
 	point  *archive.Point
 	// lost is the number of objects that the round has found to be lost.
 	lost int
-	err  error
+	// lacksFork means that the point may lack the samples of a fork that has ended.
+	lacksFork bool
+	err       error
 }
 
 func newTenure(s *Service, term uint64) *tenure {
@@ -175,7 +177,7 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 	if err != nil {
 		return outcome{err: err}
 	}
-	c.forks.nameIn(p)
+	o.lacksFork = c.forks.nameIn(p)
 	if err := t.write(ctx, p); err != nil {
 		return outcome{err: err}
 	}
@@ -278,7 +280,7 @@ func (t *tenure) open(ctx context.Context) (*chain, error) {
 	}
 	if c.previous != nil {
 		c.metadata, c.number = c.previous.Metadata, c.previous.Ref.Number
-		c.forks.add(c.previous.State.Cluster.History.Forks)
+		c.forks.see(&c.previous.State.Cluster.History, c.previous.Start)
 	}
 	if c.marker == (clusterstate.ArchiveMarker{}) {
 		if err := t.begin(ctx, c); err != nil {

@@ -1,67 +1,72 @@
 package backup
 
 import (
-	"math"
 	"slices"
 
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// notEnded is later than every round.
-const notEnded = math.MaxInt64
-
 // seenForks are the forks of the last point, and those that the metadata have had since.
 //
 // A fork ends when the cluster has its samples, but points have them only after the next uploads.
-// Until then, points go on naming the fork. So a restore does not pass over it, and no collection
-// deletes it (PROTOCOL 43).
+// Until then, points go on naming the fork. So a restore says that it may lack them, and no collection
+// deletes them (PROTOCOL 43). The metadata do not record why a fork ended, so one that was given up waits too.
 type seenForks []seenFork
 
 type seenFork struct {
 	clusterstate.Fork
-	// endedBy is the start (ms) of the first round that uploaded after the fork's end, or notEnded.
-	endedBy int64
+	// keptAt is the latest start (ms) of a round whose uploads may have come before the fork's end.
+	keptAt int64
+	// ended means that the uploads of the present round come after its end.
+	ended bool
 }
 
-// add adds those of some forks that are new.
-func (s *seenForks) add(forks []clusterstate.Fork) {
-	for _, fork := range forks {
+// see records that a history had its forks during the round that began at start (ms).
+func (s *seenForks) see(h *clusterstate.History, start int64) {
+	for _, fork := range h.Forks {
 		if !slices.ContainsFunc(*s, func(seen seenFork) bool { return seen.Is(fork) }) {
-			*s = append(*s, seenFork{Fork: fork, endedBy: notEnded})
+			*s = append(*s, seenFork{Fork: fork})
+		}
+	}
+	for i, seen := range *s {
+		if h.Keeps(seen.Fork) {
+			(*s)[i] = seenFork{Fork: seen.Fork, keptAt: max(seen.keptAt, start)} // the clock may have gone back
 		}
 	}
 }
 
 // beginRound takes the history that the metadata have before the uploads of a round.
 func (s *seenForks) beginRound(h *clusterstate.History, start int64) {
-	s.add(h.Forks)
+	s.see(h, start)
 	for i, seen := range *s {
-		if h.Keeps(seen.Fork) {
-			(*s)[i].endedBy = notEnded // it may have been found again
-		} else {
-			(*s)[i].endedBy = min(seen.endedBy, start) // the clock may have gone back
-		}
+		(*s)[i].ended = !h.Keeps(seen.Fork)
 	}
 }
 
 // hasNewEnd reports whether a fork has ended since the last round began.
-func (s seenForks) hasNewEnd(h *clusterstate.History) bool {
-	return slices.ContainsFunc(s, func(seen seenFork) bool { return seen.endedBy == notEnded && !h.Keeps(seen.Fork) })
+func (s *seenForks) hasNewEnd(h *clusterstate.History) bool {
+	return slices.ContainsFunc(*s, func(seen seenFork) bool { return !seen.ended && !h.Keeps(seen.Fork) })
 }
 
-// nameIn adds the ended forks to a composed point, if it may lack their samples.
-func (s *seenForks) nameIn(p *archive.Point) {
+// nameIn adds the ended forks whose samples a composed point may lack, and reports whether there are any.
+func (s *seenForks) nameIn(p *archive.Point) (some bool) {
 	h := &p.State.Cluster.History
-	s.add(h.Forks)
+	s.see(h, p.Start)
 	for _, seen := range *s {
-		if !h.Keeps(seen.Fork) && p.Through() < seen.endedBy {
-			h.Forks = append(h.Forks, seen.Fork)
+		if !h.Keeps(seen.Fork) && !seen.isStoredIn(p) {
+			h.Forks, some = append(h.Forks, seen.Fork), true
 		}
 	}
+	return some
 }
 
-// forgetStored forgets the forks whose samples a written point has.
+// isStoredIn reports whether the point of the present round has every write from before the fork's end.
+func (f seenFork) isStoredIn(p *archive.Point) bool {
+	return f.ended && (len(p.Behind) == 0 || p.Through() > f.keptAt)
+}
+
+// forgetStored forgets the forks that a written point does not name.
 func (s *seenForks) forgetStored(p *archive.Point) {
 	*s = slices.DeleteFunc(*s, func(seen seenFork) bool { return !slices.ContainsFunc(p.State.Cluster.History.Forks, seen.Is) })
 }

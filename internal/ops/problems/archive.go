@@ -45,6 +45,7 @@ func (f *finder) archive() {
 	leader := f.Reports[f.Leader].Archive
 	away := f.ownAway()
 	rounds := cmp.Or(leader.Rounds, &archive.Progress{Since: f.Now}) // they begin in a moment
+	f.endedFork(rounds)
 	recovered := func(id quorate.ReplicaSetID) bool {
 		return f.Map.Set(id) == nil || f.Map.Set(id).State != metasvc.ReplicaSetSealed
 	}
@@ -182,9 +183,8 @@ func (f *finder) lateBackup(r *archive.Progress) {
 	case !r.Through.IsZero() && (overdue || refused):
 		p.What, p.Effect, p.Since = "The archive is behind", "A restore would lack writes from "+r.Through.UTC().Format(time.RFC3339)+" on.", r.Through
 	case r.Through.IsZero() && (overdue || refused || r.Behind > 0):
-	case r.Behind > 0 && r.Forks > len(f.Map.Cluster.History.Forks):
-		p.What, p.Effect = "The archive is behind", "The newest point may lack the samples that were taken back from a fork."
-		p.Self, p.Todo = "Points name the fork until the uploads have caught up, and nothing is deleted.", "Wait. The command shows the uploads that fail."
+	case f.lacksEndedFork(r):
+		return // archive/ended-fork says more
 	case r.Through.IsZero() || r.Surveying && r.Unsurveyed == "" || r.Forks != len(f.Map.Cluster.History.Forks):
 		p = Problem{ID: "archive/checking", Level: Mending, What: "The archive is being checked", Effect: "It is not known yet what a restore would have.", Todo: "Ask again in a few seconds."}
 	default:

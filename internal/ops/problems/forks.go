@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -37,6 +38,24 @@ func (f *finder) forks() {
 		p.Todo += " With --accept-loss, it leaves out what cannot be read or stored."
 	}
 	f.add(p)
+}
+
+// endedFork adds a problem while the points wait for uploads from before the end of a fork.
+func (f *finder) endedFork(r *archive.Progress) {
+	if !f.lacksEndedFork(r) {
+		return
+	}
+	f.add(Problem{
+		ID: "archive/ended-fork", Level: Mending, What: "The archive has not caught up since a fork ended",
+		Effect: "If the fork's samples were taken back, a restore may lack them.",
+		Self:   "Points go on naming the fork until all shards are uploaded. Nothing is deleted from the archive until then.",
+		Todo:   "Wait. If it takes minutes, the command says what holds up the uploads.", Command: archiveStatus,
+	})
+}
+
+// lacksEndedFork reports whether the newest point is behind, and names a fork that the metadata no longer have.
+func (f *finder) lacksEndedFork(r *archive.Progress) bool {
+	return r.Behind > 0 && r.Forks > len(f.Map.Cluster.History.Forks)
 }
 
 func (f *finder) taking(fork clusterstate.Fork) {
