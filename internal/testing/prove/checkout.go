@@ -46,9 +46,10 @@ func readCheckout(git func(args ...string) (string, error)) (checkout, error) {
 	return checkout{commit: commit, files: strings.Split(strings.TrimSuffix(files, "\x00"), "\x00")}, nil
 }
 
-// inputsOf returns a hash of the files that a suite depends on.
+// inputsOf returns a hash of a suite's command, and of the files that it depends on.
 func (c checkout) inputsOf(s suite) string {
 	hash := sha256.New()
+	hash.Write([]byte(s.command + "\x00"))
 	for _, entry := range c.files {
 		if _, file, _ := strings.Cut(entry, "\t"); s.dependsOn(file) {
 			hash.Write([]byte(entry + "\x00"))

@@ -6,9 +6,9 @@
 //
 // Invariants:
 //
-//   - A suite counts only if it has passed on the same files as the current commit has. Markdown
-//     pages and the benchmarks' charts are left out of that comparison, unless the suite names them.
-//     A suite with testsBelow also leaves out the _test.go files outside that directory.
+//   - A suite counts only if its command has passed on the same files as the current commit has.
+//     Markdown pages, the benchmarks' charts and suites.go are left out of that comparison, unless the
+//     suite names them. A suite with testsBelow also leaves out the _test.go files outside that directory.
 //   - A failure stands until the suite passes with the same seed. The table still shows it then,
 //     unless the suite's files have changed.
 //   - A command that ran no test, or says that it left tests out, has not passed.

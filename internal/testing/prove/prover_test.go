@@ -275,6 +275,18 @@ func TestAChangedTestKeepsTheResultsOfOtherPackages(t *testing.T) {
 	r.expect(exitProven, "all node")
 }
 
+func TestAChangedListRepeatsOnlyTheSuitesWhoseCommandIsNew(t *testing.T) {
+	require.FileExists(t, filepath.Join("../../..", listOfSuites))
+	r := newRig(t, suite{name: "all", allPages: true, command: passes},
+		suite{name: "same", command: passes}, suite{name: "changed", command: passes})
+	r.expect(exitProven, "all same changed")
+
+	r.change("second", listOfSuites)
+	r.prover.suites[1].minutes++
+	r.prover.suites[2].command += " more"
+	r.expect(exitProven, "all changed")
+}
+
 func TestOnlyCommittedFilesAreProven(t *testing.T) {
 	for status, code := range map[string]int{
 		" M a.go":                        exitError,

@@ -28,7 +28,7 @@ const (
 type attempt struct {
 	Suite  string `json:"suite"`
 	Commit string `json:"commit"`
-	// Inputs is the hash of the files that the suite depends on, in that commit.
+	// Inputs is the hash of the suite's command and of the files that it depends on, in that commit.
 	Inputs string `json:"inputs"`
 	// Seed is 0 for a suite that takes none.
 	Seed    uint64        `json:"seed"`

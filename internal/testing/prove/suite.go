@@ -12,6 +12,10 @@ import (
 // seedMark stands for the seed in a suite's command.
 const seedMark = "{seed}"
 
+// listOfSuites is the file of allSuites. A suite depends only on its own command there, so that
+// splitting one suite keeps the results of the others.
+const listOfSuites = "internal/testing/prove/suites.go"
+
 // suite is one command that must pass.
 type suite struct {
 	name string
@@ -53,7 +57,7 @@ func (s suite) dependsOn(file string) bool {
 	if s.testsBelow != "" && strings.HasSuffix(file, "_test.go") {
 		return strings.HasPrefix(file, path.Clean(s.testsBelow)+"/")
 	}
-	return !isDocumentation(file)
+	return file != listOfSuites && !isDocumentation(file)
 }
 
 // isDocumentation tells whether a file is a Markdown page, or a chart of the benchmarks.
