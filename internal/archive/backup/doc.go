@@ -11,6 +11,6 @@
 //  4. Progress is stored only in points and in the metadata. Whatever a node forgets is uploaded again.
 //  5. A point is announced in the metadata before it is written. Any other new point is kept as a fork first.
 //  6. A leader claims nothing of the archive before it has found the objects of a point.
-//  7. A point names each fork whose samples it may lack, also one that has ended. A new leader
-//     knows an ended fork only if the last written point names it.
+//  7. A point names each fork whose samples it may lack, also one that has ended. PROTOCOL 43
+//     has the two cases in which the leader does not learn of an ended fork.
 package backup

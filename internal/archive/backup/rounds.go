@@ -280,7 +280,7 @@ func (t *tenure) open(ctx context.Context) (*chain, error) {
 	}
 	if c.previous != nil {
 		c.metadata, c.number = c.previous.Metadata, c.previous.Ref.Number
-		c.forks.see(&c.previous.State.Cluster.History, c.previous.Start)
+		c.forks.takeOver(c.previous, t.cfg.Now().UnixMilli())
 	}
 	if c.marker == (clusterstate.ArchiveMarker{}) {
 		if err := t.begin(ctx, c); err != nil {

@@ -36,6 +36,16 @@ func (s *seenForks) see(h *clusterstate.History, start int64) {
 	}
 }
 
+// takeOver takes the forks of the last point that an earlier leader wrote. They may have ended at any
+// time until now (ms), and nodes may still report tails from before that end.
+func (s *seenForks) takeOver(last *archive.Point, now int64) {
+	latest := max(now, last.Start) // the clock may have gone back
+	for _, tail := range last.Tails {
+		latest = max(latest, tail.Time)
+	}
+	s.see(&last.State.Cluster.History, latest)
+}
+
 // beginRound takes the history that the metadata have before the uploads of a round.
 func (s *seenForks) beginRound(h *clusterstate.History, start int64) {
 	s.see(h, start)

@@ -9,6 +9,39 @@ import (
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
+func TestProtocol43ANewLeaderTrustsNoEarlierUploadToHaveAnEndedFork(t *testing.T) {
+	const now = 150
+	for name, tc := range map[string]struct {
+		// lastPoint and lastTail are the times in the point that the new leader finds.
+		lastPoint, lastTail int64
+		// through is that of its own point, in which a shard is behind.
+		through int64
+		named   bool
+	}{
+		"a tail of a round that wrote no point": {lastPoint: 40, lastTail: 40, through: 100, named: true},
+		"a clock that was set back":             {lastPoint: 50, lastTail: 200, through: 200, named: true},
+		"a clock behind the last leader's":      {lastPoint: 200, lastTail: 100, through: 200, named: true},
+		"an upload for the new leader":          {lastPoint: 40, lastTail: 40, through: now + 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			last := &archive.Point{
+				Contents: archive.Contents{Start: tc.lastPoint, Tails: []archive.Tail{{Time: tc.lastTail}}},
+				State:    clusterstate.New(),
+			}
+			last.State.Cluster = &clusterstate.Cluster{History: clusterstate.History{Forks: []clusterstate.Fork{{Point: clusterstate.PointID{Number: 7}}}}}
+			var forks seenForks
+			forks.takeOver(last, now)
+
+			p := &archive.Point{
+				Contents: archive.Contents{Start: 300, Behind: []archive.Lag{{Time: tc.through}}},
+				State:    &clusterstate.State{Cluster: &clusterstate.Cluster{}},
+			}
+			forks.beginRound(&p.State.Cluster.History, p.Start)
+			require.Equal(t, tc.named, forks.nameIn(p))
+		})
+	}
+}
+
 func TestProtocol43AForkIsNamedUntilAPointHasEveryWriteFromBeforeItsEnd(t *testing.T) {
 	type round struct {
 		// through is before start if a shard is behind.
