@@ -132,6 +132,9 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int6
 		return tail.Time
 	case tail != nil && (c.notAhead(tail.Time) >= until || earlier == nil):
 		c.add(b, c.current, sets, tail)
+		if until > 0 && c.isRepeated(tail) {
+			return until // the tail's own time may be from before the clock went back
+		}
 		return c.notAhead(tail.Time)
 	}
 	if earlier != nil {
@@ -143,6 +146,15 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int6
 	}
 	c.add(b, c.current, []*clusterstate.ReplicaSet{empty}, nil)
 	return until
+}
+
+// isRepeated reports whether a tail has the time that it had in the previous point, so that no upload has finished since.
+func (c *composer) isRepeated(tail *Tail) bool {
+	if c.previous == nil {
+		return false
+	}
+	before := c.previous.Tail(tail.Set)
+	return before != nil && before.Time == tail.Time
 }
 
 // notAhead returns the time of an earlier round as one before this round. If the clock has gone back,

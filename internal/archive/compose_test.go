@@ -152,3 +152,23 @@ func TestProtocol40APointHasEachShardInAStateThatItHad(t *testing.T) {
 		})
 	}
 }
+
+func TestProtocol40AnOldTailGainsNoTimeWhenTheClockCatchesUp(t *testing.T) {
+	t.Parallel()
+	const minute, uploaded = 60_000, 10 * metatest.Hour
+	const setBack = uploaded - 10*minute
+	state := shardStages(t)["open"]
+	var p *Point
+	for i, round := range []struct{ start, tail, through int64 }{
+		{uploaded, uploaded, uploaded},
+		{setBack, uploaded, setBack - metatest.Hour},
+		{uploaded + minute, uploaded, setBack - metatest.Hour},
+		{uploaded + 2*minute, uploaded, setBack - metatest.Hour},
+		{uploaded + 3*minute, uploaded + 2*minute, uploaded + 2*minute},
+	} {
+		var err error
+		p, err = Compose(state, map[quorate.ReplicaSetID]*Tail{1: {Set: 1, Time: round.tail}}, p, round.start)
+		require.NoError(t, err)
+		require.Equal(t, round.through, p.Through(), "round %d", i)
+	}
+}

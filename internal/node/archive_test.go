@@ -346,6 +346,36 @@ func TestProtocol40ABackupHasEveryWriteAfterTheClockWentBack(t *testing.T) {
 	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{Backup: "after"})...)[0], "acme"), 8)
 }
 
+func TestProtocol40ABackupWaitsForAFailingUploadAfterTheClockWentBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.Every = time.Minute
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now().Add(-2*time.Minute), fourJobs...)
+	backUp(t, n, "before")
+	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qlog"})
+	s.clock.Move(-20 * time.Second)
+	write(t, n, "acme", s.clock.Now().Add(-time.Minute), fourJobs...)
+
+	made := make(chan error, 1)
+	go func() {
+		_, err := n.archive.backups.Create(t.Context(), "after", 0)
+		made <- err
+	}()
+	awaitRounds := func() {
+		var status admin.ArchiveStatus
+		n.client().Operate(t, http.MethodGet, "archive", &status)
+		awaitArchive(t, n, "two more points", func(s admin.ArchiveStatus) bool { return len(made) > 0 || s.Rounds.Point >= status.Rounds.Point+2 })
+	}
+	awaitRounds()
+	s.clock.Move(20 * time.Second) // past the time of the last upload
+	awaitRounds()
+	s.store.Set(faultstore.Faults{})
+	require.NoError(t, <-made)
+	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{Backup: "after"})...)[0], "acme"), 8)
+}
+
 func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)

@@ -66,18 +66,18 @@ func (s *Service) checkUnused(ctx context.Context, name string) error {
 // complete runs rounds until a point has every write from before the first of them, and the
 // samples of all forks that have ended.
 func (s *Service) complete(ctx context.Context) outcome {
-	var first int64
+	var enough int64 // of the first round
 	late := outcome{err: errNoRound}
 	for pause := leadPoll; ; pause = min(2*pause, againAfter) {
 		o := s.askRound(ctx)
-		if o.err == nil && first == 0 {
-			first = o.point.Start
+		if o.err == nil && enough == 0 {
+			enough = o.enough
 		}
 		switch status := s.Status(); {
 		case errors.Is(o.err, errNoRound):
 		case o.err != nil:
 			return o
-		case !o.lacksFork && (o.point.Ref.Through >= first || len(o.point.Behind) == 0):
+		case !o.lacksFork && (o.point.Ref.Through >= enough || len(o.point.Behind) == 0):
 			return o
 		case len(o.point.Behind) == 0: // a fork has ended during the round
 		case status == nil:

@@ -47,6 +47,7 @@ type chain struct {
 	metadata archive.File
 	number   uint64
 	uploads  *uploads
+	times    roundTimes
 	forks    seenForks
 	// basis are the metadata from which the last point of this tenure was composed, or nil.
 	basis *clusterstate.State
@@ -58,6 +59,8 @@ type chain struct {
 type outcome struct {
 	folder *archive.Folder
 	point  *archive.Point
+	// enough is the time (ms) through which a later point must be complete to have every write from before this round.
+	enough int64
 	// lost is the number of objects that the round has found to be lost.
 	lost int
 	// lacksFork means that the point may lack the samples of a fork that has ended.
@@ -165,7 +168,9 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 	if err != nil {
 		return outcome{err: err}
 	}
-	p, state, err := t.compose(ctx)
+	start := t.cfg.Now().UnixMilli()
+	o.enough = c.times.begin(start)
+	p, state, err := t.compose(ctx, start)
 	if err != nil {
 		return outcome{err: err}
 	}
@@ -177,7 +182,7 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 	if err != nil {
 		return outcome{err: err}
 	}
-	o.lacksFork = c.forks.nameIn(p)
+	o.lacksFork = c.forks.nameIn(p, c.times)
 	if err := t.write(ctx, p); err != nil {
 		return outcome{err: err}
 	}
@@ -190,13 +195,14 @@ func (t *tenure) round(ctx context.Context, asked bool) (o outcome) {
 	return o
 }
 
-// compose gathers the nodes' uploads, and returns their point with the metadata from which it was composed.
-func (t *tenure) compose(ctx context.Context) (*archive.Point, *clusterstate.State, error) {
-	c, start := t.chain, t.cfg.Now().UnixMilli()
+// compose gathers the nodes' uploads for the round that began at start (ms). It returns their point with the
+// metadata from which it was composed.
+func (t *tenure) compose(ctx context.Context, start int64) (*archive.Point, *clusterstate.State, error) {
+	c := t.chain
 	if err := t.cfg.Client.ConfirmMap(ctx); err != nil {
 		return nil, nil, err
 	}
-	c.forks.beginRound(&t.cfg.Client.Map().Cluster.History, start)
+	c.forks.beginRound(&t.cfg.Client.Map().Cluster.History, c.times)
 	tails, archived := c.uploads.gather(ctx, c.previous, start)
 	if err := t.noteFiles(ctx, c.marker, clusterstate.FileArchived, archived); err != nil {
 		return nil, nil, err
@@ -280,7 +286,8 @@ func (t *tenure) open(ctx context.Context) (*chain, error) {
 	}
 	if c.previous != nil {
 		c.metadata, c.number = c.previous.Metadata, c.previous.Ref.Number
-		c.forks.takeOver(c.previous, t.cfg.Now().UnixMilli())
+		c.times.takeOver(c.previous, t.cfg.Now().UnixMilli())
+		c.forks.see(&c.previous.State.Cluster.History, c.times)
 	}
 	if c.marker == (clusterstate.ArchiveMarker{}) {
 		if err := t.begin(ctx, c); err != nil {

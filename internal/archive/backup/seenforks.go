@@ -16,14 +16,14 @@ type seenForks []seenFork
 
 type seenFork struct {
 	clusterstate.Fork
-	// keptAt is the latest start (ms) of a round whose uploads may have come before the fork's end.
+	// keptAt is the highest time (ms) of the rounds whose uploads may have come before the fork's end.
 	keptAt int64
 	// ended means that the uploads of the present round come after its end.
 	ended bool
 }
 
-// see records that a history had its forks during the round that began at start (ms).
-func (s *seenForks) see(h *clusterstate.History, start int64) {
+// see records that a history had its forks during the last of the rounds so far.
+func (s *seenForks) see(h *clusterstate.History, rounds roundTimes) {
 	for _, fork := range h.Forks {
 		if !slices.ContainsFunc(*s, func(seen seenFork) bool { return seen.Is(fork) }) {
 			*s = append(*s, seenFork{Fork: fork})
@@ -31,24 +31,14 @@ func (s *seenForks) see(h *clusterstate.History, start int64) {
 	}
 	for i, seen := range *s {
 		if h.Keeps(seen.Fork) {
-			(*s)[i] = seenFork{Fork: seen.Fork, keptAt: max(seen.keptAt, start)} // the clock may have gone back
+			(*s)[i] = seenFork{Fork: seen.Fork, keptAt: rounds.latest}
 		}
 	}
 }
 
-// takeOver takes the forks of the last point that an earlier leader wrote. They may have ended at any
-// time until now (ms), and nodes may still report tails from before that end.
-func (s *seenForks) takeOver(last *archive.Point, now int64) {
-	latest := max(now, last.Start) // the clock may have gone back
-	for _, tail := range last.Tails {
-		latest = max(latest, tail.Time)
-	}
-	s.see(&last.State.Cluster.History, latest)
-}
-
 // beginRound takes the history that the metadata have before the uploads of a round.
-func (s *seenForks) beginRound(h *clusterstate.History, start int64) {
-	s.see(h, start)
+func (s *seenForks) beginRound(h *clusterstate.History, rounds roundTimes) {
+	s.see(h, rounds)
 	for i, seen := range *s {
 		(*s)[i].ended = !h.Keeps(seen.Fork)
 	}
@@ -60,9 +50,9 @@ func (s *seenForks) hasNewEnd(h *clusterstate.History) bool {
 }
 
 // nameIn adds the ended forks whose samples a composed point may lack, and reports whether there are any.
-func (s *seenForks) nameIn(p *archive.Point) (some bool) {
+func (s *seenForks) nameIn(p *archive.Point, rounds roundTimes) (some bool) {
 	h := &p.State.Cluster.History
-	s.see(h, p.Start)
+	s.see(h, rounds)
 	for _, seen := range *s {
 		if !h.Keeps(seen.Fork) && !seen.isStoredIn(p) {
 			h.Forks, some = append(h.Forks, seen.Fork), true

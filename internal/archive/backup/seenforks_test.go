@@ -29,15 +29,18 @@ func TestProtocol43ANewLeaderTrustsNoEarlierUploadToHaveAnEndedFork(t *testing.T
 				State:    clusterstate.New(),
 			}
 			last.State.Cluster = &clusterstate.Cluster{History: clusterstate.History{Forks: []clusterstate.Fork{{Point: clusterstate.PointID{Number: 7}}}}}
+			var times roundTimes
+			times.takeOver(last, now)
 			var forks seenForks
-			forks.takeOver(last, now)
+			forks.see(&last.State.Cluster.History, times)
 
 			p := &archive.Point{
 				Contents: archive.Contents{Start: 300, Behind: []archive.Lag{{Time: tc.through}}},
 				State:    &clusterstate.State{Cluster: &clusterstate.Cluster{}},
 			}
-			forks.beginRound(&p.State.Cluster.History, p.Start)
-			require.Equal(t, tc.named, forks.nameIn(p))
+			times.begin(p.Start)
+			forks.beginRound(&p.State.Cluster.History, times)
+			require.Equal(t, tc.named, forks.nameIn(p, times))
 		})
 	}
 }
@@ -60,6 +63,13 @@ func TestProtocol43AForkIsNamedUntilAPointHasEveryWriteFromBeforeItsEnd(t *testi
 		"a complete point that is lost":    {kept, {start: 200, through: 200, unwritten: true}, {start: 300, through: 100, named: true}},
 		"an old tail and a clock set back": {kept, {start: 50, through: 1, named: true}, {start: 150, through: 100, named: true}},
 		"uploads and a clock set back":     {kept, {start: 50, through: 50}},
+		"a fork that begins after the clock went back": {
+			{start: 200, through: 200},
+			kept,
+			{start: 120, through: 1, named: true},
+			{start: 210, through: 200, named: true},
+			{start: 220, through: 210},
+		},
 		"a fork that is found again": {
 			kept,
 			{start: 200, through: 100, after: true, named: true},
@@ -73,16 +83,18 @@ func TestProtocol43AForkIsNamedUntilAPointHasEveryWriteFromBeforeItsEnd(t *testi
 				}
 				return h
 			}
+			var times roundTimes
 			var forks seenForks
 			for i, r := range rounds {
 				before := history(r.before)
-				forks.beginRound(&before, r.start)
+				times.begin(r.start)
+				forks.beginRound(&before, times)
 				cluster := &clusterstate.Cluster{History: history(r.after)}
 				p := &archive.Point{Contents: archive.Contents{Start: r.start}, State: &clusterstate.State{Cluster: cluster}}
 				if r.through < r.start {
 					p.Behind = []archive.Lag{{Time: r.through}}
 				}
-				require.Equal(t, r.named && !r.after, forks.nameIn(p), "round %d", i)
+				require.Equal(t, r.named && !r.after, forks.nameIn(p, times), "round %d", i)
 				require.Equal(t, history(r.named), cluster.History, "round %d", i)
 				if !r.unwritten {
 					forks.forgetStored(p)
