@@ -102,6 +102,22 @@ func TestPointsAreKeptDenselyForADayAndThenHourly(t *testing.T) {
 	require.Contains(t, kept, c.Points[0], "the last complete point")
 }
 
+func TestAnHourThatTheClockRepeatsExpiresNoPoint(t *testing.T) {
+	t.Parallel()
+	const hour = 3_600_000
+	var c Catalog
+	add := func(end int64) {
+		c.Points = append(c.Points, Ref{Number: uint64(len(c.Points) + 1), End: end, Through: end})
+	}
+	for i := range int64(denseHours) {
+		add((i + 1) * hour)
+	}
+	add(denseHours*hour - 1)
+	add(denseHours*hour + 1)
+	_, expired := c.keep(24*time.Hour, 0)
+	require.Empty(t, expired)
+}
+
 // richPoint writes a point of metadata with every kind of record.
 func richPoint(t *testing.T, f *Folder, s *clusterstate.State, number uint64, clock *testserver.Clock) *Point {
 	t.Helper()

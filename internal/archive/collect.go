@@ -95,15 +95,13 @@ func (c Catalog) keep(keep time.Duration, now int64) (kept, expired []Ref) {
 			expired = append(expired, ref)
 		}
 	}
-	hours, hour, complete := 0, int64(-1), false
+	hours, complete := make(map[int64]bool), false // an hour comes twice if the clock went back
 	for _, ref := range slices.Backward(c.Points) {
 		own := ref.End / time.Hour.Milliseconds()
-		lastOfHour := own != hour
-		if lastOfHour {
-			hours, hour = hours+1, own
-		}
-		recent := hours <= denseHours
-		hourly := lastOfHour && hours <= int(keep/time.Hour)+1
+		lastOfHour := !hours[own]
+		hours[own] = true
+		recent := len(hours) <= denseHours
+		hourly := lastOfHour && len(hours) <= int(keep/time.Hour)+1
 		newestComplete := ref.Through > 0 && !complete
 		add(ref, recent || hourly || newestComplete)
 		complete = complete || ref.Through > 0
