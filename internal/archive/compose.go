@@ -127,7 +127,7 @@ func (c *composer) addShard(b *clusterstate.BucketRecord, shard int) (until int6
 	case last.Sealed != nil || health.WritesInState(c.current, last).ProvenNone(time.UnixMilli(c.point.Start)):
 		c.add(b, c.current, sets, nil)
 		return c.point.Start
-	case tail != nil && tail.Time == c.point.Start:
+	case tail != nil && tail.Time == c.point.Start && !c.isRepeated(tail):
 		c.add(b, c.current, sets, tail)
 		return tail.Time
 	case tail != nil && (c.notAhead(tail.Time) >= until || earlier == nil):

@@ -162,6 +162,7 @@ func TestProtocol40AnOldTailGainsNoTimeWhenTheClockCatchesUp(t *testing.T) {
 	for i, round := range []struct{ start, tail, through int64 }{
 		{uploaded, uploaded, uploaded},
 		{setBack, uploaded, setBack - metatest.Hour},
+		{uploaded, uploaded, setBack - metatest.Hour},
 		{uploaded + minute, uploaded, setBack - metatest.Hour},
 		{uploaded + 2*minute, uploaded, setBack - metatest.Hour},
 		{uploaded + 3*minute, uploaded + 2*minute, uploaded + 2*minute},

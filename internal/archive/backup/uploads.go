@@ -25,6 +25,8 @@ type uploads struct {
 	*Service
 	// generation changes when the nodes must not rely on what they have uploaded.
 	generation uint64
+	// start is that of the last round (ms).
+	start int64
 	// turns counts for each sealed set how often its upload has passed to the next member.
 	turns map[setID]int
 	// lacking has, for each of them, the nodes that have no whole file.
@@ -95,12 +97,22 @@ func (u *uploads) uploaderOf(set *metasvc.ReplicaSet) metasvc.Member {
 	return set.Members[(first+u.turns[set.ID])%len(set.Members)]
 }
 
+// begin takes the start of a round. If the clock has gone back, the nodes must forget the tails that
+// no point has. Their times would look recent when the clock has caught up.
+func (u *uploads) begin(start int64) {
+	if start < u.start {
+		u.generation++
+	}
+	u.start = start
+}
+
 // gather asks all nodes for their uploads. It returns the tails, and the hashes of the sealed files
 // that have arrived.
 func (u *uploads) gather(ctx context.Context, previous *archive.Point, start int64) (tails map[setID]*archive.Tail, archived map[setID][32]byte) {
 	tails, archived, u.failures = make(map[setID]*archive.Tail), make(map[setID][32]byte), nil
 	var mu sync.Mutex // guards the results and u
 	before := u.cfg.Client.Map()
+	u.begin(start)
 	requests := u.requests(previous, start)
 	nodeproto.ForEach(ctx, roundWait+answerTakes, slices.Collect(maps.Keys(requests)), func(ctx context.Context, node quorate.NodeID) {
 		answer, err := u.ask(ctx, node, requests[node])
