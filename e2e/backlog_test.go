@@ -32,6 +32,12 @@ remote_write:
 // everything under limits that it has always kept (`make backlog`). The test cannot be shorter: a
 // series is active for 20 minutes, and Prometheus sends no sample from before its start.
 func TestAPrometheusThatWasCutOffDeliversEverything(t *testing.T) {
+	// The programs are built first, or the time of a build would be missing from the scrapes.
+	prometheus, promtool := buildPrometheus(t)
+	t.Setenv("QUORATE_PROMETHEUS", prometheus)
+	t.Setenv("QUORATE_PROMTOOL", promtool)
+	t.Setenv("QUORATE_BINARY", buildQuorate(t))
+
 	// Ten pods are replaced every 10 s. So up to 1,230 series of pods are active, and 1,440 are in
 	// the first bucket. The scrape adds 5 series, which makes 16 samples a second.
 	for name, limit := range map[string]string{
@@ -47,8 +53,6 @@ func TestAPrometheusThatWasCutOffDeliversEverything(t *testing.T) {
 }
 
 func deliverBacklog(t *testing.T, limit string) {
-	buildQuorate(t)
-	buildPrometheus(t)
 	span, end := spanEndingIn(24 * time.Minute)
 	quorate := startServer(t, fmt.Sprintf("buckets: {span: %ds, shards: 1}\n", span/time.Second))
 	mustRun(t, quorate.dir, quorate.binary, "ctl", "--url=http://"+quorate.admin, "tenants", "limits", "--all", limit)
