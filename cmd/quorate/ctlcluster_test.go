@@ -62,10 +62,11 @@ func (m member) ctl(t *testing.T, command string) (output string, code int) {
 	return stdout.String(), 0
 }
 
-// await repeats a command until it has an exit code and its output has a text.
+// await repeats a command until it has an exit code and its output has a text. Each command builds
+// the parser anew, which takes ten times as long under the race detector.
 func (m member) await(t *testing.T, command string, code int, text string) (output string) {
 	t.Helper()
-	testwait.Until(t, fmt.Sprintf("ctl %s to exit with %d and say %q", command, code, text), func() error {
+	testwait.Sparingly(t, fmt.Sprintf("ctl %s to exit with %d and say %q", command, code, text), func() error {
 		var got int
 		if output, got = m.ctl(t, command); got != code || !strings.Contains(output, text) {
 			return fmt.Errorf("exit code %d: %s", got, output)
@@ -146,9 +147,9 @@ func TestASingleNodeIsToldThatWaitingDoesNotHelp(t *testing.T) {
 	single.answers(t, "nodes ok-to-stop --timeout=-1s", exitUsage, "negative")
 }
 
-// The node that is asked has no replica of any set, and none of the metadata.
+// The node that is asked has no replica of any set, and none of the metadata. The test is not parallel:
+// it builds a parser for each command, which would starve the cluster of another test.
 func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
-	t.Parallel()
 	testserver.Allow503(t)
 	settings, archive := testserver.Founders(t, 3), "file://"+t.TempDir()
 	for i := range settings {

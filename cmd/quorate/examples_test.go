@@ -24,8 +24,8 @@ func argumentsOf(example string) []string {
 	return strings.Fields(strings.ReplaceAll(example, "'", ""))[1:]
 }
 
+// The test is not parallel: it builds a parser for each example, which would starve the cluster of another test.
 func TestEveryCommandAndFlagHasAnExample(t *testing.T) {
-	t.Parallel()
 	for _, command := range rootCommand(t).Leaves(true) {
 		lines := examplesOf(command)
 		require.NotEmpty(t, lines, "add an example of %q to examples.go", command.FullPath())

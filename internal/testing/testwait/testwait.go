@@ -49,6 +49,22 @@ func Until(t testing.TB, what string, attempt func() error) {
 	}
 }
 
+// Sparingly is Until for attempts that compute much. After each, it rests twice as long as the attempt
+// took, or two seconds. Otherwise the attempts would starve the servers in the test's process.
+func Sparingly(t testing.TB, what string, attempt func() error) {
+	t.Helper()
+	var rest time.Duration
+	Until(t, what, func() error {
+		if err := waiting.For(t.Context(), rest); err != nil {
+			return err
+		}
+		began := time.Now()
+		err := attempt()
+		rest = min(2*time.Since(began), 2*time.Second)
+		return err
+	})
+}
+
 type notYet struct{}
 
 func (notYet) Error() string { return "the condition does not hold" }
