@@ -3,6 +3,7 @@ package raftset
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -34,8 +35,31 @@ func stalled(t *testing.T, cfg HostConfig) (g *Group, l *ledger, release func())
 	return g, l, release
 }
 
-// submitting proposes in the background and waits until the command is queued
-// or on its way.
+// sending proposes the first command of a stalled group in the background, and waits until it is
+// in flight. While it is only queued, it can be taken back, or share its entry with later commands.
+func sending(t *testing.T, g *Group, ctx context.Context, kind wire.Kind, command []byte) chan error { //nolint:revive // t comes first in tests
+	t.Helper()
+	answer := submitting(t, g, ctx, kind, command)
+	awaitFlights(t, g, 1)
+	return answer
+}
+
+// awaitFlights waits until entries of so many commands each are in flight.
+func awaitFlights(t *testing.T, g *Group, want ...int) {
+	t.Helper()
+	testwait.For(t, fmt.Sprintf("entries of %v commands to be in flight", want), func() bool {
+		g.proposer.flights.mu.Lock()
+		defer g.proposer.flights.mu.Unlock()
+		var commands []int
+		for _, f := range g.proposer.flights.list {
+			commands = append(commands, len(f.calls))
+		}
+		return slices.Equal(commands, want)
+	})
+}
+
+// submitting proposes in the background, and waits until the command is queued or in flight.
+// No earlier command may be on its way from the queue to the log, because pending misses those.
 func submitting(t *testing.T, g *Group, ctx context.Context, kind wire.Kind, command []byte) chan error { //nolint:revive // t comes first in tests
 	t.Helper()
 	answer := make(chan error, 1)
@@ -68,7 +92,7 @@ func TestWhatWaitsTogetherIsJoinedByKind(t *testing.T) {
 	g, l, release := stalled(t, HostConfig{InFlight: 1, BatchBytes: 10})
 	ctx := context.WithoutCancel(t.Context())
 	applies := l.applies
-	answers := []chan error{submitting(t, g, ctx, wire.KindMeta, []byte("first"))}
+	answers := []chan error{sending(t, g, ctx, wire.KindMeta, []byte("first"))}
 	for _, c := range []struct {
 		kind    wire.Kind
 		command string
@@ -98,25 +122,12 @@ func TestWhatWaitsTogetherIsJoinedByKind(t *testing.T) {
 func TestLittleWaitsForWhatIsInFlightAndMuchDoesNot(t *testing.T) {
 	g, l, release := stalled(t, HostConfig{})
 	ctx := context.WithoutCancel(t.Context())
-	// flying tells that entries of so many commands each are in flight.
-	flying := func(want ...int) func() bool {
-		return func() bool {
-			g.proposer.flights.mu.Lock()
-			defer g.proposer.flights.mu.Unlock()
-			var commands []int
-			for _, f := range g.proposer.flights.list {
-				commands = append(commands, len(f.calls))
-			}
-			return slices.Equal(commands, want)
-		}
-	}
-	answers := []chan error{submitting(t, g, ctx, testKind, []byte("first"))}
-	testwait.For(t, "the first to be in flight", flying(1)) // it hangs in the log
+	answers := []chan error{sending(t, g, ctx, testKind, []byte("first"))} // it hangs in the log
 	much := strings.Repeat("m", worthwhileBytes)
 	for _, command := range []string{"little", "more", much} {
 		answers = append(answers, submitting(t, g, ctx, testKind, []byte(command)))
 	}
-	testwait.For(t, "the others to be a second entry in flight", flying(1, 3))
+	awaitFlights(t, g, 1, 3)
 	answers = append(answers, submitting(t, g, ctx, testKind, []byte("last")))
 	release()
 	for _, a := range answers {
@@ -129,7 +140,7 @@ func TestLittleWaitsForWhatIsInFlightAndMuchDoesNot(t *testing.T) {
 
 func TestGivingUpBeforeTheProposalTakesItBack(t *testing.T) {
 	g, l, release := stalled(t, HostConfig{InFlight: 1})
-	first := submitting(t, g, context.WithoutCancel(t.Context()), testKind, []byte("first"))
+	first := sending(t, g, context.WithoutCancel(t.Context()), testKind, []byte("first"))
 	ctx, cancel := context.WithCancel(t.Context())
 	waiting := submitting(t, g, ctx, testKind, []byte("never"))
 	cancel()
@@ -149,7 +160,7 @@ func TestGivingUpInFlightLeavesTheOutcomeUnknown(t *testing.T) {
 	g, l, release := stalled(t, HostConfig{})
 	ctx, cancel := context.WithCancel(t.Context())
 	command := []byte("reused")
-	answer := submitting(t, g, ctx, testKind, command)
+	answer := sending(t, g, ctx, testKind, command)
 	cancel()
 	if err := <-answer; !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want ErrOutcomeUnknown and context.Canceled", err)
@@ -164,7 +175,7 @@ func TestAFullQueueRefuses(t *testing.T) {
 	g, _, release := stalled(t, HostConfig{InFlight: 1, QueueBytes: 100})
 	ctx := context.WithoutCancel(t.Context())
 	answers := []chan error{
-		submitting(t, g, ctx, testKind, make([]byte, 10)),
+		sending(t, g, ctx, testKind, make([]byte, 10)),
 		submitting(t, g, ctx, testKind, []byte(strings.Repeat("q", 101))), // alone it may be longer
 	}
 	_, err := g.Propose(t.Context(), testKind, []byte("q"))
@@ -190,7 +201,7 @@ func TestACommandTooLargeIsRefused(t *testing.T) {
 func TestCloseAnswersEverybody(t *testing.T) {
 	g, _, release := stalled(t, HostConfig{InFlight: 1})
 	ctx := context.WithoutCancel(t.Context())
-	inFlight := submitting(t, g, ctx, testKind, []byte("in flight"))
+	inFlight := sending(t, g, ctx, testKind, []byte("in flight"))
 	waiting := submitting(t, g, ctx, testKind, []byte("waiting"))
 	closed := make(chan error, 1)
 	go func() { closed <- g.Close() }()
