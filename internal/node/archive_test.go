@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -358,22 +359,48 @@ func TestProtocol40ABackupWaitsForAFailingUploadAfterTheClockWentBack(t *testing
 	s.clock.Move(-20 * time.Second)
 	write(t, n, "acme", s.clock.Now().Add(-time.Minute), fourJobs...)
 
-	made := make(chan error, 1)
-	go func() {
-		_, err := n.archive.backups.Create(t.Context(), "after", 0)
-		made <- err
-	}()
-	awaitRounds := func() {
-		var status admin.ArchiveStatus
-		n.client().Operate(t, http.MethodGet, "archive", &status)
-		awaitArchive(t, n, "two more points", func(s admin.ArchiveStatus) bool { return len(made) > 0 || s.Rounds.Point >= status.Rounds.Point+2 })
-	}
-	awaitRounds()
+	made := beginBackup(t.Context(), n, "after")
+	awaitPoints(t, n, 2, made)
 	s.clock.Move(20 * time.Second) // past the time of the last upload
-	awaitRounds()
+	awaitPoints(t, n, 2, made)
 	s.store.Set(faultstore.Faults{})
 	require.NoError(t, <-made)
 	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{Backup: "after"})...)[0], "acme"), 8)
+}
+
+// The clock stands still here. That is the same as a clock that goes back to the last round's start.
+func TestProtocol40ABackupTrustsNoLateUploadOfAnEarlierRound(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.Every = time.Minute
+	n := s.start(settings)[0]
+	write(t, n, "acme", s.clock.Now().Add(-3*time.Minute), fourJobs...)
+	backUp(t, n, "before")
+	s.clock.Move(time.Second)
+	resume := s.clock.Stop()
+
+	// The uploads of both shards end after their round, so no point has them.
+	pieces := func() int { return len(s.objects(n, "sets/*/*.qlog")) }
+	before := pieces()
+	s.store.Set(faultstore.Faults{Hang: 1, Only: ".qlog"})
+	write(t, n, "acme", s.clock.Now().Add(-2*time.Minute), fourJobs...)
+	ctx, giveUp := context.WithCancel(t.Context())
+	givenUp := beginBackup(ctx, n, "given-up")
+	awaitPoints(t, n, 1, givenUp)
+	giveUp()
+	require.Error(t, <-givenUp)
+	s.store.Set(faultstore.Faults{})
+	testwait.For(t, "the late uploads", func() bool { return pieces() >= before+2 })
+
+	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qlog"})
+	write(t, n, "acme", s.clock.Now().Add(-time.Minute), fourJobs...)
+	made := beginBackup(t.Context(), n, "after")
+	awaitPoints(t, n, 2, made)
+	resume()
+	s.store.Set(faultstore.Faults{})
+	require.NoError(t, <-made)
+	require.Len(t, exported(t, s.start(s.restoring(1, config.Restore{Backup: "after"})...)[0], "acme"), 12)
 }
 
 func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testing.T) {

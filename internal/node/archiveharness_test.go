@@ -196,6 +196,26 @@ func backUp(t *testing.T, n *Node, name string) {
 	n.client().Operate(t, http.MethodPost, "backups/create?name="+name, nil)
 }
 
+// beginBackup makes a backup in the background.
+func beginBackup(ctx context.Context, n *Node, name string) (ended <-chan error) {
+	result := make(chan error, 1)
+	go func() {
+		_, err := n.archive.backups.Create(ctx, name, 0)
+		result <- err
+	}()
+	return result
+}
+
+// awaitPoints waits until so many more points are written, or the backup that asks for them has ended.
+func awaitPoints(t *testing.T, n *Node, more uint64, ended <-chan error) {
+	t.Helper()
+	var before admin.ArchiveStatus
+	n.client().Operate(t, http.MethodGet, "archive", &before)
+	awaitArchive(t, n, "more points", func(s admin.ArchiveStatus) bool {
+		return len(ended) > 0 || s.Rounds.Point >= before.Rounds.Point+more
+	})
+}
+
 // awaitArchive waits until the status of the archive is as it should be.
 func awaitArchive(t *testing.T, n *Node, what string, holds func(admin.ArchiveStatus) bool) {
 	t.Helper()

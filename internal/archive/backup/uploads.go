@@ -97,10 +97,10 @@ func (u *uploads) uploaderOf(set *metasvc.ReplicaSet) metasvc.Member {
 	return set.Members[(first+u.turns[set.ID])%len(set.Members)]
 }
 
-// begin takes the start of a round. If the clock has gone back, the nodes must forget the tails that
-// no point has. Their times would look recent when the clock has caught up.
+// begin takes the start of a round. Unless it is later than the last one, the nodes must forget the tails
+// that no point has. Their times would look recent in this round, or when the clock has caught up.
 func (u *uploads) begin(start int64) {
-	if start < u.start {
+	if start <= u.start {
 		u.generation++
 	}
 	u.start = start
