@@ -20,6 +20,7 @@ func stalled(t *testing.T, cfg HostConfig) (g *Group, l *ledger, release func())
 	t.Helper()
 	f := newFaults(MemoryLogs())
 	cfg.Dir, cfg.LogStore = t.TempDir(), f.open
+	cfg.StallAfter = time.Hour // or a slow test would get ErrStalled
 	_, g, l = start(t, cfg)
 	hold := make(chan struct{})
 	f.with(func(f *faults) { f.stall = hold })
