@@ -63,7 +63,7 @@ func (m member) ctl(t *testing.T, command string) (output string, code int) {
 }
 
 // await repeats a command until it has an exit code and its output has a text. Each command builds
-// the parser anew, which takes ten times as long under the race detector.
+// the parser anew, which is slow under the race detector.
 func (m member) await(t *testing.T, command string, code int, text string) (output string) {
 	t.Helper()
 	testwait.Sparingly(t, fmt.Sprintf("ctl %s to exit with %d and say %q", command, code, text), func() error {

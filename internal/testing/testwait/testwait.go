@@ -50,7 +50,7 @@ func Until(t testing.TB, what string, attempt func() error) {
 }
 
 // Sparingly is Until for attempts that compute much. After each, it rests twice as long as the attempt
-// took, or two seconds. Otherwise the attempts would starve the servers in the test's process.
+// took, but at most two seconds. Otherwise the attempts would starve the servers in the test's process.
 func Sparingly(t testing.TB, what string, attempt func() error) {
 	t.Helper()
 	var rest time.Duration
