@@ -269,6 +269,11 @@ func FuzzDecodeCommand(f *testing.F) {
 	})
 }
 
+// refusesState reports whether an error is one with which bytes may be refused as a state.
+func refusesState(err error) bool {
+	return errors.Is(err, clusterstate.ErrCorrupt) || errors.Is(err, clusterstate.ErrUnknownVersion) || errors.Is(err, clusterstate.ErrTooOld)
+}
+
 func FuzzDecodeState(f *testing.F) {
 	f.Add(metatest.Persist(f, metatest.RichState(f)))
 	f.Add(metatest.Persist(f, metatest.RichTenants(f, quorate.NewestFormat)))
@@ -276,7 +281,7 @@ func FuzzDecodeState(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := clusterstate.DecodeState(b, 1<<40)
 		if err != nil {
-			if !errors.Is(err, clusterstate.ErrCorrupt) && !errors.Is(err, clusterstate.ErrUnknownVersion) {
+			if !refusesState(err) {
 				t.Fatalf("an error of no kind: %v", err)
 			}
 			return
@@ -301,7 +306,7 @@ func FuzzDecodeDump(f *testing.F) {
 		}
 		d, err := clusterstate.DecodeDump(b)
 		if err != nil {
-			if !errors.Is(err, clusterstate.ErrCorrupt) && !errors.Is(err, clusterstate.ErrUnknownVersion) {
+			if !refusesState(err) {
 				t.Fatalf("an error of no kind: %v", err)
 			}
 			return
@@ -328,7 +333,7 @@ func FuzzDecodeMapFile(f *testing.F) {
 		}
 		s, err := clusterstate.DecodeMapFile(b)
 		if err != nil {
-			if !errors.Is(err, clusterstate.ErrCorrupt) && !errors.Is(err, clusterstate.ErrUnknownVersion) {
+			if !refusesState(err) {
 				t.Fatalf("an error of no kind: %v", err)
 			}
 			return
