@@ -276,7 +276,14 @@ func refusesState(err error) bool {
 
 func FuzzDecodeState(f *testing.F) {
 	f.Add(metatest.Persist(f, metatest.RichState(f)))
-	f.Add(metatest.Persist(f, metatest.RichTenants(f, quorate.NewestFormat)))
+	newest := metatest.Persist(f, metatest.RichTenants(f, quorate.NewestFormat))
+	f.Add(newest)
+	// AppendState cannot encode a state of a newer format. One of these bytes is the format, so raise each in turn.
+	for i, b := range newest {
+		if quorate.Format(b) == quorate.NewestFormat {
+			f.Add(slices.Concat(newest[:i], []byte{b + 1}, newest[i+1:]))
+		}
+	}
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := clusterstate.DecodeState(b, 1<<40)
