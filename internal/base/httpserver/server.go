@@ -152,7 +152,7 @@ func (s *Server) begin() { s.beginOnce.Do(func() { close(s.begun) }) }
 // A gRPC call does not wait. A starting node asks its last peer address whether another process of it runs
 // there, and waits while that address is silent. By now, the address may be that of this server.
 func (s *Server) awaitHandler(r *http.Request) *http.Handler {
-	if handler := s.handler.Load(); handler != nil || strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+	if handler := s.handler.Load(); handler != nil || mayBeGRPC(r) {
 		return handler
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), startPatience)
@@ -162,6 +162,12 @@ func (s *Server) awaitHandler(r *http.Request) *http.Handler {
 	case <-ctx.Done():
 	}
 	return s.handler.Load()
+}
+
+// mayBeGRPC reports whether a request is a gRPC call, or the preface with which HTTP/2 opens a connection
+// for one. A server without HTTP/2 passes that preface to its handler as a request with the method PRI.
+func mayBeGRPC(r *http.Request) bool {
+	return r.Method == "PRI" || strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 }
 
 // Serve serves requests until Shutdown. The context is that of all requests.
