@@ -13,8 +13,8 @@ import (
 // Prometheus' own code still reads the system's clock: in rules, and for a query without a time.
 type Clock struct {
 	start   sync.Once
-	offset  atomic.Int64
-	stopped atomic.Pointer[time.Time] // from the system's clock
+	offset  atomic.Int64 // from the system's clock
+	stopped atomic.Pointer[time.Time]
 }
 
 // Now returns the time.
