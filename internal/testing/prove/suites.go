@@ -54,6 +54,9 @@ const (
 	queriesTest   = "RepeatedQueries"
 	retentionTest = "RetentionsThatChange"
 	kernelTests   = "Protocol25"
+	// startsTest and windowsTest are the longest of the kernelTests. Each uses one core.
+	startsTest  = "Protocol25StartTimestamps"
+	windowsTest = "Protocol25LongWindows"
 	// expressionTests take about half of the time of the reader's other tests.
 	expressionTests = "ExpressionsUnderChurn|NestedExpressions|Protocol46"
 )
@@ -83,21 +86,23 @@ func raceSuites() []suite {
 	return slices.Concat(
 		[]suite{
 			soak("race-rest", 50, part{stage: "race", except: nodePackage + " " + readerPackage}),
-			soak("race-reader-1", 70, part{stage: "race", packages: readerPackage, run: kernelTests}),
+			soak("race-reader-1", 70, part{stage: "race", packages: readerPackage, run: kernelTests, skip: startsTest + "|" + windowsTest}),
 			soak("race-reader-2", 75, part{stage: "race", packages: readerPackage, run: expressionTests}),
 			soak("race-reader-3", 60, part{stage: "race", packages: readerPackage, skip: kernelTests + "|" + expressionTests}),
+			soak("race-reader-4", 70, part{stage: "race", packages: readerPackage, run: windowsTest}),
 			soak("race-node", 60, part{stage: "race", packages: nodePackage, skip: queriesTest + "|" + retentionTest}),
 		},
-		splitRace("race-retention", 45, retentionTest, "0-4", "5-9"),
-		splitRace("race-queries", 70, queriesTest, "01", "23", "45", "67", "89"),
+		splitRace("race-starts", 55, readerPackage, startsTest, "0-4", "5-9"),
+		splitRace("race-retention", 45, nodePackage, retentionTest, "0-4", "5-9"),
+		splitRace("race-queries", 70, nodePackage, queriesTest, "01", "23", "45", "67", "89"),
 	)
 }
 
-// splitRace splits one test of package node by the last digit of its subtests, which are numbered.
-func splitRace(name string, minutesEach int, test string, digits ...string) []suite {
+// splitRace splits one test of a package by the last digit of its subtests, which are numbered.
+func splitRace(name string, minutesEach int, pkg, test string, digits ...string) []suite {
 	var suites []suite
 	for i, last := range digits {
-		p := part{stage: "race", packages: nodePackage, run: test + "/[" + last + "]$"}
+		p := part{stage: "race", packages: pkg, run: test + "/[" + last + "]$"}
 		suites = append(suites, soak(fmt.Sprint(name, "-", i+1), minutesEach, p))
 	}
 	return suites
