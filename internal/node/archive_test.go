@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/admin"
@@ -21,6 +22,8 @@ import (
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 func isCurrent(s admin.ArchiveStatus) bool {
@@ -268,6 +271,43 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	backUp(t, n, "own")
 	closeAll(t, nodes)
 	require.Equal(t, want, exported(t, s.start(s.restoring(1, config.Restore{})...)[0], "acme"))
+}
+
+// A new cluster may write its first point before it has a policy or a bucket.
+func TestTheFirstPointOfAClusterIsRestoredToAReadyCluster(t *testing.T) {
+	t.Parallel()
+	for name, later := range map[string][]clusterstate.Command{
+		"no policy": nil,
+		"no bucket": {clusterstate.CreatePolicy{Policy: clusterstate.DefaultPolicy()}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 1)
+			s.putFirstPoint(later...)
+			for _, size := range []int{1, 3} {
+				nodes := s.start(s.restoring(size, config.Restore{})...)
+				awaitProblem(t, nodes[0], "restore/hold", true)
+				at := s.clock.Now()
+				write(t, nodes[0], "acme", at, "a")
+				require.Equal(t, []sample{{"a", at.Unix()}}, exported(t, nodes[0], "acme"))
+				closeAll(t, nodes)
+			}
+		})
+	}
+}
+
+// putFirstPoint stores the point of a cluster that has only begun its archive, and applied the later commands.
+func (s *site) putFirstPoint(later ...clusterstate.Command) {
+	t, marker := s.t, clusterstate.ArchiveMarker{1}
+	founded := metatest.NewLeader(metatest.OpenMachine(t))
+	founded.Must(t, metatest.Bootstrap(), clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+	founded.Must(t, clusterstate.BeginArchive{Archive: clusterstate.Archive{Marker: marker}})
+	founded.Must(t, later...)
+	first, err := archive.Compose(founded.Machine.Snapshot(), nil, nil, s.clock.Now().UnixMilli())
+	require.NoError(t, err)
+	folder := &archive.Folder{Store: s.sound, URL: s.url, Cluster: metatest.Cluster}
+	require.NoError(t, folder.PutMarker(t.Context(), marker))
+	require.NoError(t, folder.Prepare(t.Context(), first, 1, archive.File{}, s.clock.Now))
+	require.NoError(t, folder.Write(t.Context(), first))
 }
 
 func TestARestoredForwarderSendsWhatIsWrittenOnHold(t *testing.T) {

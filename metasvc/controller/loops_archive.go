@@ -130,7 +130,12 @@ func (v view) waits(loop string) bool {
 	switch loop {
 	case LoopCluster, LoopRestore, LoopMeta:
 		return false
-	case LoopPolicy, LoopRetention, LoopPurge, LoopRewrite, LoopCold, LoopRules, LoopForwarders, loopBalance:
+	case LoopPolicy:
+		if len(v.state.Policies) == 0 { // the point is older than the first policy, without which no node is ready
+			return v.state.Cluster.Placing()
+		}
+		return v.state.Cluster.OnHold()
+	case LoopRetention, LoopPurge, LoopRewrite, LoopCold, LoopRules, LoopForwarders, loopBalance:
 		return v.state.Cluster.OnHold()
 	}
 	return v.state.Cluster.Placing()
