@@ -281,10 +281,13 @@ func TestTheFirstPointOfAClusterIsRestoredToAReadyCluster(t *testing.T) {
 		"no bucket": {clusterstate.CreatePolicy{Policy: clusterstate.DefaultPolicy()}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			testserver.Allow503(t)
 			s := newSite(t, 1)
 			s.putFirstPoint(later...)
-			for _, size := range []int{1, 3} {
-				nodes := s.start(s.restoring(size, config.Restore{})...)
+			drill := s.restoring(1, config.Restore{})
+			drill[0].Buckets.Replicas = 3 // as in the settings of the larger cluster
+			for _, settings := range [][]config.Config{drill, s.restoring(3, config.Restore{})} {
+				nodes := s.start(settings...)
 				awaitProblem(t, nodes[0], "restore/hold", true)
 				at := s.clock.Now()
 				write(t, nodes[0], "acme", at, "a")

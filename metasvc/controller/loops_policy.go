@@ -3,10 +3,12 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
 
+	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
@@ -56,7 +58,12 @@ func planFirstPolicy(cfg Config, v view, want clusterstate.PolicySpec) []Action 
 	if replicated && (data == 0 || data+missing >= foundingReplicas) {
 		want.Replicas = foundingReplicas
 	}
-	return []Action{action(LoopPolicy, fmt.Sprintf("create policy %q", want.Name), clusterstate.CreatePolicy{Policy: want})}
+	why := []string{fmt.Sprintf("create policy %q", want.Name)}
+	if v.state.Cluster.OnHold() { // a drill may have fewer nodes than its settings expect
+		fitted, notes := fitPolicy(placement.New(placement.Input{State: v.state, Now: v.now}), clusterstate.Policy{PolicySpec: want})
+		want, why = fitted.PolicySpec, append(why, notes...)
+	}
+	return []Action{action(LoopPolicy, strings.Join(why, "; "), clusterstate.CreatePolicy{Policy: want})}
 }
 
 // dataNodes returns the number of nodes that take replicas of sets.
