@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/index"
 	"github.com/prometheus/prometheus/util/annotations"
@@ -168,14 +167,6 @@ func (q *modelQuerier) Select(_ context.Context, _ bool, hints *storage.SelectHi
 
 func sampleAt(s chunks.Sample, t int64) int { return cmp.Compare(s.T(), t) }
 
-// listed is storage.NewListSeries, except that it gives out copies of its
-// histograms, since the engine calculates in place.
-func listed(ls labels.Labels, samples []chunks.Sample) storage.Series {
-	return &storage.SeriesEntry{Lset: ls, SampleIteratorFn: func(chunkenc.Iterator) chunkenc.Iterator {
-		return storage.NewListSeriesIteratorWithCopy(sampleList(samples))
-	}}
-}
-
 // withResetHints sends a series through Prometheus' chunks and back: they give
 // histograms the counter reset hints that its engine expects of any storage.
 // All of it, since a histogram's hint follows from the one before, which may
@@ -192,12 +183,6 @@ func (s *seriesModel) withResetHints() ([]chunks.Sample, error) {
 		return sample{t: t, st: st, f: f, h: h, fh: fh}
 	})
 }
-
-// sampleList is storage.Samples over a slice.
-type sampleList []chunks.Sample
-
-func (l sampleList) Get(i int) chunks.Sample { return l[i] }
-func (l sampleList) Len() int                { return len(l) }
 
 type modelChunkQuerier struct{ modelQuerier }
 
