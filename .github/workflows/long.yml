@@ -25,11 +25,10 @@ jobs:
         - 'race-rest,race-node'
         - 'race-reader-[12]'
         - 'race-reader-[34]'
-        - 'race-starts-*'
         - 'race-retention-*'
         - 'race-queries-[12]'
         - 'race-queries-[34]'
-        - 'race-queries-5'
+        - 'race-queries-5,race-starts'
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:   # as in ci.yml; the faults also need the loop devices that appear while they run

@@ -90,9 +90,9 @@ func raceSuites() []suite {
 			soak("race-reader-2", 75, part{stage: "race", packages: readerPackage, run: expressionTests}),
 			soak("race-reader-3", 60, part{stage: "race", packages: readerPackage, skip: kernelTests + "|" + expressionTests}),
 			soak("race-reader-4", 70, part{stage: "race", packages: readerPackage, run: windowsTest}),
+			soak("race-starts", 30, part{stage: "race", packages: readerPackage, run: startsTest}),
 			soak("race-node", 60, part{stage: "race", packages: nodePackage, skip: queriesTest + "|" + retentionTest}),
 		},
-		splitRace("race-starts", 55, readerPackage, startsTest, "0-4", "5-9"),
 		splitRace("race-retention", 45, nodePackage, retentionTest, "0-4", "5-9"),
 		splitRace("race-queries", 70, nodePackage, queriesTest, "01", "23", "45", "67", "89"),
 	)

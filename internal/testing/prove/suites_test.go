@@ -171,7 +171,7 @@ func TestThePartsOfAStageRunEachTestOnce(t *testing.T) {
 }
 
 func subtestsOf(test string) []string {
-	if regexp.MustCompile(queriesTest + "|" + retentionTest + "|" + startsTest).MatchString(test) {
+	if regexp.MustCompile(queriesTest + "|" + retentionTest).MatchString(test) {
 		return strings.Fields("10 11 12 13 14 15 16 17 18 19")
 	}
 	return []string{"any"}
