@@ -288,7 +288,8 @@ func TestTheFirstPointOfAClusterIsRestoredToAReadyCluster(t *testing.T) {
 			drill[0].Buckets.Replicas = 3 // as in the settings of the larger cluster
 			for _, settings := range [][]config.Config{drill, s.restoring(3, config.Restore{})} {
 				nodes := s.start(settings...)
-				awaitProblem(t, nodes[0], "restore/hold", true)
+				hold := awaitProblem(t, nodes[0], "restore/hold", true)
+				require.Equal(t, later == nil, strings.Contains(hold.Effect, "the point has no policy yet"), hold.Effect)
 				at := s.clock.Now()
 				write(t, nodes[0], "acme", at, "a")
 				require.Equal(t, []sample{{"a", at.Unix()}}, exported(t, nodes[0], "acme"))
@@ -296,6 +297,27 @@ func TestTheFirstPointOfAClusterIsRestoredToAReadyCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Without a data node, the first policy would get three replicas, and the hold would keep it so.
+func TestProtocol42ARestoreWaitsForADataNode(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	s := newSite(t, 1)
+	s.putFirstPoint()
+	settings := s.restoring(4, config.Restore{})
+	for i := range settings {
+		settings[i].Cluster.Expect, settings[i].Cluster.Roles = 3, "meta,gateway"
+	}
+	founders := testserver.StartAll(t, settings[:3], s.launch)
+	awaitProblemWith(t, founders[0], "restore/placing", "has no data node")
+
+	settings[3].Cluster.Expect, settings[3].Cluster.Roles = 0, "data,gateway"
+	settings[3].Restore = config.Restore{}
+	n := s.start(settings[3])[0]
+	at := s.clock.Now()
+	write(t, n, "acme", at, "a")
+	require.Equal(t, []sample{{"a", at.Unix()}}, exported(t, n, "acme"))
 }
 
 // putFirstPoint stores the point of a cluster that has only begun its archive, and applied the later commands.

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,6 +61,9 @@ func (v view) awaitsFiles(set *clusterstate.ReplicaSet) bool {
 	})
 }
 
+// noPolicyNote appears in the status of a cluster that was restored from a point without a policy.
+const noPolicyNote = "the point has no policy yet, so the settings buckets.* give the default policy, with at most one replica for each data node"
+
 // planRestore gives the sets of a restored cluster their members, when its nodes have joined
 // (PROTOCOL 42).
 func planRestore(v view) ([]Action, error) {
@@ -70,7 +74,13 @@ func planRestore(v view) ([]Action, error) {
 	if joined, expect := nodesInCluster(s), s.Cluster.Origin.Expect; joined < expect {
 		return nil, fmt.Errorf("%d of %d nodes have joined the restored cluster", joined, expect)
 	}
+	if dataNodes(s) == 0 { // policies are fitted to the data nodes
+		return nil, errors.New("no data node has joined the restored cluster")
+	}
 	var c clusterstate.PlaceRestored
+	if len(s.Policies) == 0 { // planFirstPolicy creates it next, but only this command can add a note
+		c.Notes = []string{noPolicyNote}
+	}
 	for _, n := range s.NodesByNumber() {
 		c.Nodes = append(c.Nodes, n.ID)
 	}

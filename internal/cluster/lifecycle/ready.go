@@ -14,7 +14,7 @@ import (
 func (m *Manager) Ready(now int64) error {
 	current := m.cfg.Client.Map()
 	if current.Cluster.Placing() {
-		return fmt.Errorf("the restored cluster waits until %d nodes have joined (cluster.expect)", current.Cluster.Origin.Expect)
+		return fmt.Errorf("the restored cluster waits until %d nodes have joined (cluster.expect), including a data node", current.Cluster.Origin.Expect)
 	}
 	policies := current.Policies()
 	if len(policies) == 0 {

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -152,11 +151,8 @@ func Find(p Picture) (list []Problem, short int) {
 		f.impairments()
 		return sorted(f.list), f.short
 	}
-	if origin := p.Map.Cluster.Origin; p.Map.Cluster.Placing() { // its sets have no members yet
-		f.add(Problem{
-			ID: "restore/placing", Level: Broken, What: fmt.Sprintf("The restored cluster has %d of %d nodes", len(p.Map.Nodes()), origin.Expect),
-			Effect: "It takes no requests yet.", Todo: "Start as many nodes as cluster.expect says.", Command: "quorate ctl nodes list",
-		})
+	if p.Map.Cluster.Placing() { // its sets have no members yet
+		f.placing()
 		return f.list, -1
 	}
 	f.broken = f.brokenReplicas()

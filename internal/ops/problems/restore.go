@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,21 @@ func (f *finder) copying(sets []quorate.ReplicaSetID) {
 				p.Command = "quorate ctl policies alter " + shelltext.Word(policy.Name) + " --local-for=0s"
 			}
 		}
+	}
+	f.add(p)
+}
+
+// placing says for which nodes a restored cluster waits.
+func (f *finder) placing() {
+	joined, expect := len(f.Map.Nodes()), f.Map.Cluster.Origin.Expect
+	p := Problem{
+		ID: "restore/placing", Level: Broken, What: fmt.Sprintf("The restored cluster has %d of %d nodes", joined, expect),
+		Effect: "It takes no requests yet.", Todo: "Start as many nodes as cluster.expect says.", Command: "quorate ctl nodes list",
+	}
+	if joined >= expect && len(f.activeNodes(metasvc.RoleData)) == 0 {
+		p.What = "The restored cluster has no data node"
+		p.Todo = "Start a node whose cluster.roles include data. Policies are then fitted to that one node. " +
+			"To restore to several, begin again on empty data directories, and count them in cluster.expect."
 	}
 	f.add(p)
 }
