@@ -289,7 +289,7 @@ func TestTheFirstPointOfAClusterIsRestoredToAReadyCluster(t *testing.T) {
 			for _, settings := range [][]config.Config{drill, s.restoring(3, config.Restore{})} {
 				nodes := s.start(settings...)
 				hold := awaitProblem(t, nodes[0], "restore/hold", true)
-				require.Equal(t, later == nil, strings.Contains(hold.Effect, "the point has no policy yet"), hold.Effect)
+				require.Equal(t, later == nil, strings.Contains(hold.Effect, "the point had no policy"), hold.Effect)
 				at := s.clock.Now()
 				write(t, nodes[0], "acme", at, "a")
 				require.Equal(t, []sample{{"a", at.Unix()}}, exported(t, nodes[0], "acme"))

@@ -114,7 +114,7 @@ func (s *State) Apply(c Command, term uint64) any {
 		return Refuse(ReasonBusy, "%s needs format %d, and the cluster uses format %d until all nodes support a newer one", c.Type(), since, s.Format())
 	}
 	if s.Cluster.Placing() && waitsForPlacement(c) {
-		return Refuse(ReasonBusy, "%s must wait until the restored cluster has %d nodes", c.Type(), s.Cluster.Origin.Expect)
+		return Refuse(ReasonBusy, "%s must wait until the restored cluster has %d nodes, including a data node", c.Type(), s.Cluster.Origin.Expect)
 	}
 	return c.apply(s, term)
 }

@@ -62,7 +62,7 @@ func (v view) awaitsFiles(set *clusterstate.ReplicaSet) bool {
 }
 
 // noPolicyNote appears in the status of a cluster that was restored from a point without a policy.
-const noPolicyNote = "the point has no policy yet, so the settings buckets.* give the default policy, with at most one replica for each data node"
+const noPolicyNote = "the point had no policy, so the default policy was made from the settings buckets.*, with at most one replica for each data node"
 
 // planRestore gives the sets of a restored cluster their members, when its nodes have joined
 // (PROTOCOL 42).
