@@ -94,7 +94,10 @@ func let(t *testing.T, d time.Duration) {
 // it has dropped anything on the way.
 func waitUntilSent(t *testing.T, p *realPrometheus) {
 	t.Helper()
-	const quiet = 5 * time.Second
+	// The metrics of the queue count only what its watcher has read from the WAL. A busy watcher
+	// misses the notification of the last scrape, and then reads it after 15 seconds (readTimeout
+	// in Prometheus' tsdb/wlog).
+	const quiet = 20 * time.Second
 	var appended float64
 	var since time.Time
 	testwait.Until(t, "Prometheus to have sent everything", every(200*time.Millisecond, func() error {
