@@ -152,17 +152,31 @@ type sample struct {
 
 var _ chunks.Sample = sample{}
 
-func (s sample) T() int64                { return s.t }
-func (s sample) ST() int64               { return s.st }
-func (s sample) F() float64              { return s.f }
-func (s sample) H() *histogram.Histogram { return s.h }
+func (s sample) T() int64   { return s.t }
+func (s sample) ST() int64  { return s.st }
+func (s sample) F() float64 { return s.f }
 
-// FH returns a histogram of either kind with float counts, as the engine reads it.
-func (s sample) FH() *histogram.FloatHistogram {
-	if s.h != nil {
-		return s.h.ToFloat(nil)
+// H returns a copy, because readers such as the engine change histograms in place.
+//
+// Do not leave the copying to storage.NewListSeriesIteratorWithCopy. Its type embeds a pointer, and in
+// Go 1.26, a promoted method that cannot be inlined leaves a frame on the race detector's own stack
+// with each call (like golang/go#81478). A test that reads millions of samples then takes hours.
+func (s sample) H() *histogram.Histogram {
+	if s.h == nil {
+		return nil
 	}
-	return s.fh
+	return s.h.Copy()
+}
+
+// FH is like H, for a histogram of either kind with float counts, as the engine reads it.
+func (s sample) FH() *histogram.FloatHistogram {
+	switch {
+	case s.h != nil:
+		return s.h.ToFloat(nil)
+	case s.fh != nil:
+		return s.fh.Copy()
+	}
+	return nil
 }
 
 // Type tells which of the three the sample is.

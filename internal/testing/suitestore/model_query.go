@@ -159,7 +159,7 @@ func (q *modelQuerier) Select(_ context.Context, _ bool, hints *storage.SelectHi
 			hi++
 		}
 		if lo < hi {
-			found = append(found, listed(s.labels, samples[lo:hi]))
+			found = append(found, storage.NewListSeries(s.labels, samples[lo:hi]))
 		}
 	}
 	return &seriesList{list: found}
@@ -175,7 +175,7 @@ func (s *seriesModel) withResetHints() ([]chunks.Sample, error) {
 	if len(s.samples) == 0 {
 		return nil, nil
 	}
-	set := storage.NewSeriesSetFromChunkSeriesSet(storage.NewSeriesSetToChunkSet(&seriesList{list: []storage.Series{listed(s.labels, s.samples)}}))
+	set := storage.NewSeriesSetFromChunkSeriesSet(storage.NewSeriesSetToChunkSet(&seriesList{list: []storage.Series{storage.NewListSeries(s.labels, s.samples)}}))
 	if !set.Next() {
 		return nil, set.Err()
 	}
