@@ -47,6 +47,8 @@ type API struct {
 	handler http.Handler
 	started time.Time
 	answers sync.Pool // of *sampledAnswer
+	// preparing tracks the goroutine that Config.Prepare starts.
+	preparing sync.WaitGroup
 }
 
 // New creates the API. Its error names the invalid setting.
@@ -94,6 +96,7 @@ func (a *API) WithConfig(config Config) (*API, error) {
 	}
 	a.theirs.UnregisterAll()
 	next.build()
+	next.preparing.Wait() // meanwhile, this API answers without delay
 	return next, nil
 }
 
@@ -150,5 +153,9 @@ func (a *API) Evaluate(ctx context.Context, tenant, expression string, at time.T
 // Engine returns the engine for evaluations outside of a request; see ForTenant.
 func (a *API) Engine() upstream.QueryEngine { return a.engine }
 
-// Close releases the engine. Stop the server first, so that no query is running.
-func (a *API) Close() error { return a.engine.Close() }
+// Close waits for the work of Config.Prepare and releases the engine. Stop the server first, so
+// that no query is running.
+func (a *API) Close() error {
+	a.preparing.Wait()
+	return a.engine.Close()
+}

@@ -107,6 +107,10 @@ type Config struct {
 	Retention string
 	// RetentionInForce replaces Retention, unless it is nil. It is called for each request.
 	RetentionInForce func() string
+	// Prepare does the work early that the first request would otherwise wait for. That work takes
+	// about 80 ms, and a second on a saturated machine. New begins it in the background, and
+	// WithConfig returns when it is done.
+	Prepare bool
 }
 
 // Build describes this binary.

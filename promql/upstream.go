@@ -27,10 +27,10 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// upstreamHandlers returns a function that gives the handler of a path of Prometheus' API. That
-// API is created at its first request, because it renders its description twice, which takes
-// longer than all the rest of a start. Its router is not used: it would redirect unknown paths to
-// those that it guesses.
+// upstreamHandlers returns a function that gives the handler of a path of Prometheus' API. Creating
+// that API renders its description twice, which takes longer than the start of an empty node. So it
+// is created at its first request, or in the background with Config.Prepare. Its router is not
+// used: it would redirect unknown paths to those that it guesses.
 func (a *API) upstreamHandlers(registry features.Collector) func(path string) http.HandlerFunc {
 	byPath := sync.OnceValue(func() map[string]http.HandlerFunc {
 		handlers := make(map[string]http.HandlerFunc)
@@ -40,6 +40,9 @@ func (a *API) upstreamHandlers(registry features.Collector) func(path string) ht
 		}))
 		return handlers
 	})
+	if a.config.Prepare {
+		a.preparing.Go(func() { byPath() })
+	}
 	return func(path string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) { byPath()[path](w, r) }
 	}

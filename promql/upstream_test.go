@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -74,6 +75,51 @@ func TestEveryRouteOfUpstreamIsReviewed(t *testing.T) {
 	if len(reviewed) > 0 {
 		t.Errorf("upstream does not serve %q any more", reviewed)
 	}
+}
+
+// A node that has just restarted gets the senders' backlog. Under that load, a first query that must
+// create Prometheus' API takes more than a second.
+func TestAPreparedAPILeavesLittleWorkToItsFirstRequest(t *testing.T) {
+	config := Config{Queryable: struct{ Queryable }{}, Tenants: struct{ Tenants }{}}
+	plain, err := New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	unprepared := allocationsOfARequest(t, plain)
+	config.Prepare = true
+
+	reloaded, err := plain.WithConfig(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := allocationsOfARequest(t, reloaded); got > unprepared/10 {
+		t.Errorf("after WithConfig, the first request allocates %d times with Prepare, and %d times without", got, unprepared)
+	}
+
+	started, err := New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := started.Close(); err != nil { // which waits for the preparation
+		t.Fatal(err)
+	}
+	if got := allocationsOfARequest(t, started); got > unprepared/10 {
+		t.Errorf("after New, the first request allocates %d times with Prepare, and %d times without", got, unprepared)
+	}
+}
+
+// allocationsOfARequest counts the allocations for a preflight request, which Prometheus' API answers.
+func allocationsOfARequest(t *testing.T, api *API) uint64 {
+	t.Helper()
+	var before, after runtime.MemStats
+	response := httptest.NewRecorder()
+	runtime.ReadMemStats(&before)
+	api.ServeHTTP(response, httptest.NewRequest(http.MethodOptions, Prefix+"/query", nil))
+	runtime.ReadMemStats(&after)
+	if response.Code != http.StatusNoContent {
+		t.Fatalf("status %d: %s", response.Code, response.Body)
+	}
+	return after.Mallocs - before.Mallocs
 }
 
 // Methods returns the first method of each route by its path, for the tests outside the package.

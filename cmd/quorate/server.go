@@ -56,7 +56,8 @@ func runNode(ctx context.Context, settings *config.Live, hangups <-chan os.Signa
 		Live:     settings,
 		Registry: registry,
 
-		Processors: processors,
+		Processors:     processors,
+		PrepareQueries: true,
 		Fatal: func(reason error) {
 			logger.Error("process must exit", "err", reason)
 			p.exit(1)

@@ -236,6 +236,7 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 		Logger:       g.options.Logger,
 		Registerer:   g.options.Registry,
 		Gatherer:     g.options.Registry,
+		Prepare:      g.options.PrepareQueries,
 		Build:        promql.Build{Version: g.options.Version, Revision: g.options.Revision},
 		Engine: promql.EngineConfig{
 			Timeout:            s.Query.Timeout,

@@ -50,6 +50,9 @@ type Options struct {
 	Registry *prometheus.Registry
 	// Processors bounds how many processors queries and background work use; zero means GOMAXPROCS.
 	Processors int
+	// PrepareQueries is passed on as promql.Config.Prepare. The server turns it on. Tests leave it
+	// off, because it would take a third of their CPU time.
+	PrepareQueries bool
 	// Fatal ends the process at once. It is called when a disk hangs and other nodes can lead. Nil panics.
 	Fatal func(reason error)
 	// Now is the clock; nil means time.Now.
