@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +25,12 @@ const (
 const measuredFor = 20 * time.Second
 
 // latency is the median time of the probes through one node.
-type latency struct{ write, query time.Duration }
+type latency struct {
+	write, query time.Duration
+	// stolen is the time that a hypervisor took meanwhile, summed over all processors. It excuses no
+	// slowdown, but may explain one.
+	stolen time.Duration
+}
 
 // slowdown compares the latencies through a sound node while another is impaired, and while it is dead.
 type slowdown struct {
@@ -34,23 +40,28 @@ type slowdown struct {
 
 func (s slowdown) check() error {
 	if s.impaired.write > maxSlowdown*s.dead.write {
-		return fmt.Errorf("writes through %s take %v, and %v once the impaired node is dead", s.through, s.impaired.write, s.dead.write)
+		return s.tooSlow("writes", s.impaired.write, s.dead.write)
 	}
 	if s.impaired.query > maxSlowdown*s.dead.query {
-		return fmt.Errorf("queries through %s take %v, and %v once the impaired node is dead", s.through, s.impaired.query, s.dead.query)
+		return s.tooSlow("queries", s.impaired.query, s.dead.query)
 	}
 	return nil
 }
 
+func (s slowdown) tooSlow(requests string, impaired, dead time.Duration) error {
+	return fmt.Errorf("%s through %s take %v, and %v once the impaired node is dead (meanwhile, a hypervisor took %v and %v of processor time)",
+		requests, s.through, impaired, dead, s.impaired.stolen, s.dead.stolen)
+}
+
 func formatSlowdowns(list []slowdown) string {
 	var text strings.Builder
-	text.WriteString("| fault | through | writes: impaired | dead | queries: impaired | dead |\n|---|---|--:|--:|--:|--:|\n")
+	text.WriteString("| fault | through | writes: impaired | dead | queries: impaired | dead | stolen: impaired | dead |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, s := range list {
 		fmt.Fprintf(&text, "| %s | %s |", s.fault, s.through)
 		for _, d := range []time.Duration{s.impaired.write, s.dead.write, s.impaired.query, s.dead.query} {
 			fmt.Fprintf(&text, " %.1f ms |", 1000*d.Seconds())
 		}
-		text.WriteString("\n")
+		fmt.Fprintf(&text, " %.1f s | %.1f s |\n", s.impaired.stolen.Seconds(), s.dead.stolen.Seconds())
 	}
 	return text.String()
 }
@@ -126,6 +137,10 @@ func (r *trial) checkRelieved(victim, asked *server) error {
 // fail. The pauses are random, so that the probes do not fall into step with a periodic fault.
 func measureLatencies(ctx context.Context, nodes []*server) ([]latency, error) {
 	writes, queries := make([][]time.Duration, len(nodes)), make([][]time.Duration, len(nodes))
+	stolenBefore, err := stolenTime()
+	if err != nil {
+		return nil, err
+	}
 	for began := time.Now(); time.Since(began) < measuredFor; {
 		for i, s := range nodes {
 			p := probeClient{s.name(), s.url(""), s.name()}
@@ -145,11 +160,29 @@ func measureLatencies(ctx context.Context, nodes []*server) ([]latency, error) {
 			queries[i] = append(queries[i], query)
 		}
 	}
+	stolenAfter, err := stolenTime()
+	if err != nil {
+		return nil, err
+	}
 	latencies := make([]latency, len(nodes))
 	for i := range nodes {
-		latencies[i] = latency{median(writes[i]), median(queries[i])}
+		latencies[i] = latency{median(writes[i]), median(queries[i]), stolenAfter - stolenBefore}
 	}
 	return latencies, nil
+}
+
+// stolenTime returns the processor time that a hypervisor has taken since the machine was started.
+func stolenTime() (time.Duration, error) {
+	const tick = 10 * time.Millisecond // the unit of /proc/stat
+	stat, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return 0, err
+	}
+	var other, stolen int64
+	if _, err := fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &other, &other, &other, &other, &other, &other, &other, &stolen); err != nil {
+		return 0, fmt.Errorf("read /proc/stat: %w", err)
+	}
+	return time.Duration(stolen) * tick, nil
 }
 
 func timeAfterAPause(ctx context.Context, request func(context.Context) error) (time.Duration, error) {
