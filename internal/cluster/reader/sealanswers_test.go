@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/storage"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
@@ -81,6 +83,66 @@ func TestProtocol46FractionalDeltasDifferOnlyByRounding(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The engine seeks over the time between two windows. It has then not read the sample before the
+// window, so the window's first histogram is no reset, and conflicts with a later one that is.
+func TestProtocol46AResetCountsOnlyIfTheSampleBeforeWasRead(t *testing.T) {
+	t.Parallel()
+	const minute = Hour / 60
+	d := &sealDays{history: newHistory(t, NewRig(t), rand.New(rand.NewPCG(46, 101)), Now.Truncate(time.Hour).UnixMilli())}
+	// Each series has a sample a minute. The second window of a query begins with the sample at 9 minutes.
+	counts := map[string][]uint64{
+		"falls_always":       {12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1},
+		"falls_at_window":    {1, 2, 3, 4, 5, 6, 7, 8, 9, 1, 2, 3},
+		"falls_after_window": {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 1, 2},
+		"falls_from_window":  {1, 2, 3, 4, 5, 6, 7, 8, 9, 3, 2, 1},
+	}
+	var written []testpromql.Series
+	for name, own := range counts {
+		s := testpromql.Series{Metric: labels.FromStrings("__name__", name)}
+		for i, n := range own {
+			s.Samples = append(s.Samples, chunk.Sample{T: d.start + int64(i)*minute, H: &histogram.Histogram{Count: n, ZeroCount: n}})
+		}
+		d.send(t, s.Metric, s.Samples)
+		written = append(written, s)
+	}
+	store, oracle, engine := testpromql.NewStore(written), testpromql.NewOracle(), engineOf(t, prometheus.NewRegistry(), false)
+	end, warned := d.start+11*minute+minute/2, 0
+	for name := range counts {
+		for _, function := range []string{"sum_over_time", "avg_over_time"} {
+			for _, step := range []int64{2 * minute, 3 * minute, 3*minute + 1, 5 * minute, 11 * minute} {
+				q := startsQuery{query: query{fmt.Sprintf("histogram_count(%s(%s[3m]))", function, name), end - step, end, step}}
+				got := q.answer(queryctx.WithoutCache(t.Context()), t, promql.ForTenant(d.Rig, d.Tenant), engine)
+				assert.Empty(t, testpromql.Difference(q.text, got, q.answer(t.Context(), t, store, oracle)), "%+v", q)
+				warned += len(got.Annotations)
+			}
+		}
+	}
+	require.Positive(t, warned)
+}
+
+// A long window over two buckets replaces gauges by their sum, and the counter after that looks like a reset.
+func TestProtocol46AResetIsNotFoundByASumOfGauges(t *testing.T) {
+	t.Parallel()
+	const minute = Hour / 60
+	d := &sealDays{history: newHistory(t, NewRig(t), rand.New(rand.NewPCG(46, 102)), Now.Truncate(time.Hour).UnixMilli())}
+	s := testpromql.Series{Metric: labels.FromStrings("__name__", "h")}
+	add := func(hint histogram.CounterResetHint, n uint64) {
+		at := d.start + Hour/2 + int64(len(s.Samples))*minute
+		s.Samples = append(s.Samples, chunk.Sample{T: at, H: &histogram.Histogram{CounterResetHint: hint, Count: n, ZeroCount: n}})
+	}
+	for range 60 {
+		add(histogram.GaugeType, 1)
+	}
+	add(histogram.UnknownCounterReset, 5)
+	add(histogram.UnknownCounterReset, 3)
+	d.send(t, s.Metric, s.Samples)
+	q := startsQuery{query: query{text: "histogram_count(sum_over_time(h[1d]))", start: d.start + 2*Hour, end: d.start + 2*Hour}}
+	want := q.answer(t.Context(), t, testpromql.NewStore([]testpromql.Series{s}), testpromql.NewOracle())
+	require.NotEmpty(t, want.Annotations)
+	got := q.answer(t.Context(), t, promql.ForTenant(d.Rig, d.Tenant), engineOf(t, prometheus.NewRegistry(), false))
+	require.Empty(t, testpromql.Difference(q.text, got, want))
 }
 
 type sealCheck struct {

@@ -28,6 +28,9 @@ var combiningFunctions = map[Function]string{
 // byPrometheus returns the function's value for any combination, or nil if it has none.
 func (h *histogramEvaluator) byPrometheus(step int) (*histogram.FloatHistogram, error) {
 	h.watch.check()
+	if h.addsToReset() {
+		return nil, errHistograms
+	}
 	if err := cmp.Or(h.watch.err, h.setPoints()); err != nil {
 		return nil, err
 	}
@@ -48,6 +51,21 @@ func (h *histogramEvaluator) byPrometheus(step int) (*histogram.FloatHistogram, 
 		return nil, nil
 	}
 	return result[0].H, nil
+}
+
+// addsToReset reports whether the combination is a sum of several rows, of which one is a reset.
+// Only the engine can then tell whether Prometheus warns of conflicting resets. The engine may seek
+// over the sample before a window, and a thinned table may lack that sample or have a sum in its place.
+func (h *histogramEvaluator) addsToReset() bool {
+	if !h.plan.Function.Sums() || h.first == h.last {
+		return false
+	}
+	for row := h.first; row <= h.last; row++ {
+		if h.hintOf(row) == histogram.CounterReset {
+			return true
+		}
+	}
+	return false
 }
 
 // setPoints converts the rows of the combination.
