@@ -48,7 +48,7 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 		return nil, err
 	}
 	steps := int(millisBetween(p.statement.Start, p.statement.End)/max(millis(p.statement.Interval), 1)) + 1
-	counted := countedQuerier{q, p.share, steps, p.starts}
+	counted := countedQuerier{q, p.share, steps, p.starts, selectsByOrder(p.statement.Expr)}
 	if err = p.run(p.ctx, counted); errors.Is(err, plan.ErrLeftToEngine) {
 		p.share.again()
 		return counted, nil
@@ -123,6 +123,19 @@ type countedQuerier struct {
 	share  *share
 	steps  int
 	starts bool // the engine reads start timestamps
+	sorted bool // the order of the series may change the answer
+}
+
+// selectsByOrder reports whether an expression keeps some series by their order, as topk does among equal
+// values. An open set has another order than a sealed one, which must not change the answer (PROTOCOL 46).
+func selectsByOrder(e parser.Expr) (found bool) {
+	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
+		if a, ok := n.(*parser.AggregateExpr); ok {
+			found = found || a.Op == parser.TOPK || a.Op == parser.BOTTOMK || a.Op == parser.LIMITK
+		}
+		return nil
+	})
+	return found
 }
 
 // Select returns series.
@@ -131,7 +144,7 @@ func (q countedQuerier) Select(ctx context.Context, sorted bool, hints *storage.
 	if hints != nil && hints.Step > 0 {
 		steps = q.steps
 	}
-	set := q.Querier.Select(ctx, sorted, hints, matchers...)
+	set := q.Querier.Select(ctx, sorted || q.sorted, hints, matchers...)
 	if q.starts {
 		set = withRealStarts(set, hints)
 	}

@@ -145,6 +145,37 @@ func TestProtocol46AResetIsNotFoundByASumOfGauges(t *testing.T) {
 	require.Empty(t, testpromql.Difference(q.text, got, want))
 }
 
+// An open set lists its series as they arrived, and a sealed one by their labels.
+func TestProtocol46AFallbackSelectsTheSameOfEqualSeries(t *testing.T) {
+	t.Parallel()
+	d := &sealDays{history: newHistory(t, NewRig(t), rand.New(rand.NewPCG(46, 103)), Now.Truncate(time.Hour).UnixMilli())}
+	day := d.start/sealDay*sealDay - sealDay
+	d.PlanShards(t, 1, quorate.TimeRange{Start: day, End: day + sealDay}, wire.ShardHashVersion, 1)
+	var written []testpromql.Series
+	for _, pod := range []string{"c", "b", "a"} {
+		s := testpromql.Series{Metric: labels.FromStrings("__name__", "m", "pod", pod), Samples: []chunk.Sample{{T: day + Hour, V: 1}}}
+		d.send(t, s.Metric, s.Samples)
+		written = append(written, s)
+	}
+	store, oracle, registry := testpromql.NewStore(written), testpromql.NewOracle(), prometheus.NewRegistry()
+	engine := engineOf(t, registry, false)
+	check := func(state string) {
+		for _, text := range []string{ // the engine evaluates limit_ratio, with all below it
+			"topk(1, limit_ratio(1, m))", "limit_ratio(1, topk(1, m))", "limit_ratio(1, bottomk(2, m))", "sum by (pod) (limitk(1, limit_ratio(1, m)))",
+		} {
+			q := startsQuery{query: query{text: text, start: day + Hour, end: day + Hour}}
+			got := q.answer(queryctx.WithoutCache(t.Context()), t, promql.ForTenant(d.Rig, d.Tenant), engine)
+			require.NotEmpty(t, got.Series, text)
+			assert.Empty(t, testpromql.Difference(text, got, q.answer(t.Context(), t, store, oracle)), "%s: %s", state, text)
+		}
+	}
+	check("open")
+	d.Seal(t, day)
+	d.awaitKeeper(t)
+	check("sealed")
+	require.Zero(t, counterOf(t, registry, "quorate_query_evaluations_total", "kernels"))
+}
+
 type sealCheck struct {
 	engine, oracle             upstream.QueryEngine
 	queries, filled, annotated int
