@@ -87,7 +87,7 @@ func (q *federatedQuerier[S, Set]) Select(ctx context.Context, sorted bool, hint
 		}
 		var set setOf[S] = &tenantSet[S]{setOf: q.queriers[i].Select(ctx, true, own, stored...), tenant: t.name, relabel: q.kind.relabel}
 		if reorder {
-			set = sortSet(set)
+			set = sortSet(ctx, set)
 		}
 		sets = append(sets, set.(Set))
 	}
@@ -167,30 +167,3 @@ func (s *tenantSet[S]) Next() bool {
 
 // At returns the current series.
 func (s *tenantSet[S]) At() S { return s.current }
-
-// sortedSet has the series of a set that was read to its end.
-type sortedSet[S storage.Labels] struct {
-	setOf[S]
-	series []S
-	next   int
-}
-
-// sortSet sorts a set by labels. It holds all series in memory, so it is only for the few tenants
-// that need it.
-func sortSet[S storage.Labels](set setOf[S]) setOf[S] {
-	s := &sortedSet[S]{setOf: set}
-	for set.Next() {
-		s.series = append(s.series, set.At())
-	}
-	slices.SortFunc(s.series, func(a, b S) int { return labels.Compare(a.Labels(), b.Labels()) })
-	return s
-}
-
-// Next moves to the next series. After an error there is none, since any may be missing.
-func (s *sortedSet[S]) Next() bool {
-	s.next++
-	return s.next <= len(s.series) && s.Err() == nil
-}
-
-// At returns the current series.
-func (s *sortedSet[S]) At() S { return s.series[s.next-1] }

@@ -271,14 +271,22 @@ func (s *share) takeBytes(bytes int) error {
 
 // read counts series against the tenant's limit.
 func (s *share) read(series int) error {
-	most := s.limits.MaxQuerySeries
-	if most == 0 {
+	if s.limits.MaxQuerySeries == 0 {
 		return nil
 	}
 	s.mu.Lock()
+	s.series += series
+	all := s.series
+	s.mu.Unlock()
+	return s.mayRead(all)
+}
+
+// mayRead refuses the query if so many series exceed the tenant's limit. It does not count them.
+func (s *share) mayRead(series int) error {
+	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.series += series; s.series > most {
-		s.refused = overLimit(s.tenant, "max_fetched_series_per_query", most, fmt.Sprintf("at least %d", s.series))
+	if most := s.limits.MaxQuerySeries; most != 0 && series > most {
+		s.refused = overLimit(s.tenant, "max_fetched_series_per_query", most, fmt.Sprintf("at least %d", series))
 	}
 	return s.refused
 }
