@@ -94,7 +94,7 @@ func (a *API) newest(ctx context.Context, selectors [][]*labels.Matcher, now tim
 	mint := maxt - a.config.Engine.Lookback.Milliseconds()
 	q := a.source.querier(mint, maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
-	selected := selectAny(withSortsIn(ctx, room), q, true, &storage.SelectHints{Start: mint, End: maxt}, selectors)
+	selected := selectAny(ctx, q, true, &storage.SelectHints{Start: mint, End: maxt}, selectors)
 	set := &countedSet{SeriesSet: selected, share: room, steps: 1}
 	var samples []newestSample
 	var it chunkenc.Iterator

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
@@ -60,6 +61,7 @@ type federatedQuerier[S storage.Labels, Set setOf[S]] struct {
 	kind     seriesKind[S, Set]
 	tenants  []namedTenant
 	queriers []querierOf[Set] // one for each tenant
+	room     reorderRoom
 }
 
 // Select returns the series that match.
@@ -81,13 +83,13 @@ func (q *federatedQuerier[S, Set]) Select(ctx context.Context, sorted bool, hint
 		if reorder && hints != nil {
 			unlimited := *hints
 			unlimited.Limit, own = 0, &unlimited
-			if rawscan.IsAsked(own) { // the sort keeps all series
+			if rawscan.IsAsked(own) { // a series that waits must stay valid
 				own.Func = ""
 			}
 		}
 		var set setOf[S] = &tenantSet[S]{setOf: q.queriers[i].Select(ctx, true, own, stored...), tenant: t.name, relabel: q.kind.relabel}
 		if reorder {
-			set = sortSet(ctx, set)
+			set = &reorderedSet[S]{setOf: set, room: &q.room, received: queryctx.Received(ctx)}
 		}
 		sets = append(sets, set.(Set))
 	}
@@ -140,6 +142,7 @@ func (q *federatedQuerier[S, Set]) union(hints *storage.LabelHints, matchers []*
 
 // Close closes the tenants' queriers.
 func (q *federatedQuerier[S, Set]) Close() error {
+	q.room.release()
 	errs := make([]error, len(q.queriers))
 	for i, own := range q.queriers {
 		errs[i] = own.Close()

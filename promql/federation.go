@@ -23,6 +23,7 @@ import (
 type federation struct {
 	source  Queryable
 	tenants []namedTenant
+	memory  *memory
 	// filters confine the queriers of samples and chunks to some stored series of each tenant.
 	filters map[quorate.TenantID]seriesfilter.Filter
 }
@@ -34,7 +35,7 @@ type namedTenant struct {
 
 // within returns the federation of the series that pass a filter of shown labels.
 func (f *federation) within(shown seriesfilter.Filter) *federation {
-	some := &federation{source: f.source, filters: make(map[quorate.TenantID]seriesfilter.Filter, len(f.tenants))}
+	some := &federation{source: f.source, memory: f.memory, filters: make(map[quorate.TenantID]seriesfilter.Filter, len(f.tenants))}
 	for _, t := range f.tenants {
 		for _, alternative := range shown {
 			if stored, ok := storedMatchers(alternative, t.name); ok {
@@ -54,7 +55,7 @@ func (f *federation) readingOf(t namedTenant) reading {
 
 // Querier merges the tenants' queriers.
 func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
-	all := &federatedQuerier[storage.Series, storage.SeriesSet]{kind: ofSamples, tenants: f.tenants}
+	all := &federatedQuerier[storage.Series, storage.SeriesSet]{kind: ofSamples, tenants: f.tenants, room: reorderRoom{of: f.memory}}
 	for _, t := range f.tenants {
 		q, err := f.readingOf(t).querier(ctx, mint, maxt)
 		if err != nil {
@@ -67,7 +68,7 @@ func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt
 
 // ChunkQuerier merges the tenants' queriers.
 func (f *federation) ChunkQuerier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.ChunkQuerier, error) {
-	all := &federatedQuerier[storage.ChunkSeries, storage.ChunkSeriesSet]{kind: ofChunks, tenants: f.tenants}
+	all := &federatedQuerier[storage.ChunkSeries, storage.ChunkSeriesSet]{kind: ofChunks, tenants: f.tenants, room: reorderRoom{of: f.memory}}
 	for _, t := range f.tenants {
 		q, err := f.readingOf(t).storedChunks(ctx, mint, maxt)
 		if err != nil {

@@ -38,6 +38,7 @@ type memory struct {
 	bytes   int64
 	spare   func() int64 // is added to bytes, or nil
 	taken   int64
+	sorting int64    // is reserved apart from taken; see reorderRoom
 	running int      // number of evaluating queries with a reservation
 	queued  []*place // in order of arrival
 	tenants *fairqueue.Ledger
@@ -96,7 +97,7 @@ func (m *memory) fits(more int64) bool {
 func (a *API) MemoryBytes() int64 {
 	a.memory.mu.Lock()
 	defer a.memory.mu.Unlock()
-	return a.memory.taken
+	return a.memory.taken + a.memory.sorting
 }
 
 // tryTake reserves more memory for a query that holds some, unless another has waited
@@ -271,22 +272,14 @@ func (s *share) takeBytes(bytes int) error {
 
 // read counts series against the tenant's limit.
 func (s *share) read(series int) error {
-	if s.limits.MaxQuerySeries == 0 {
+	most := s.limits.MaxQuerySeries
+	if most == 0 {
 		return nil
 	}
 	s.mu.Lock()
-	s.series += series
-	all := s.series
-	s.mu.Unlock()
-	return s.mayRead(all)
-}
-
-// mayRead refuses the query if so many series exceed the tenant's limit. It does not count them.
-func (s *share) mayRead(series int) error {
-	s.mu.Lock()
 	defer s.mu.Unlock()
-	if most := s.limits.MaxQuerySeries; most != 0 && series > most {
-		s.refused = overLimit(s.tenant, "max_fetched_series_per_query", most, fmt.Sprintf("at least %d", series))
+	if s.series += series; s.series > most {
+		s.refused = overLimit(s.tenant, "max_fetched_series_per_query", most, fmt.Sprintf("at least %d", s.series))
 	}
 	return s.refused
 }

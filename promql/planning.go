@@ -144,7 +144,7 @@ func (q countedQuerier) Select(ctx context.Context, sorted bool, hints *storage.
 	if hints != nil && hints.Step > 0 {
 		steps = q.steps
 	}
-	set := q.Querier.Select(withSortsIn(ctx, q.share), sorted || q.sorted, hints, matchers...)
+	set := q.Querier.Select(ctx, sorted || q.sorted, hints, matchers...)
 	if q.starts {
 		set = withRealStarts(set, hints)
 	}

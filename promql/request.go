@@ -214,7 +214,7 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 // find sets the request's tenants and limits, and narrows its filter by their policy, which may be
 // nil. Several tenants are read as one. A tenant may be named several times, by earlier names, too.
 func (a *API) find(ctx context.Context, req *request, names []string, policy seriesfilter.Policy) (err error) {
-	all := &federation{source: req.source}
+	all := &federation{source: req.source, memory: a.memory}
 	var known []string
 	var allowed seriesfilter.Filter
 	for _, name := range names {

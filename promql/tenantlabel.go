@@ -72,6 +72,28 @@ func changesOrder(name string) bool {
 	return givesWay(name) || labels.MetricName < name && name < TenantLabel
 }
 
+// leastFrom returns a lower bound for the shown labels of a series, and of all that follow it in the
+// order of stored labels. Most series are that bound themselves. The others may move behind later series
+// that begin with their labels before TenantLabel, for the two reasons that changesOrder gives.
+func leastFrom(shown labels.Labels) labels.Labels {
+	var last string
+	renamed := false
+	shown.Range(func(l labels.Label) {
+		last = l.Name
+		renamed = renamed || l.Name != TenantLabel && givesWay(l.Name)
+	})
+	if !renamed && last != TenantLabel {
+		return shown
+	}
+	var before labels.ScratchBuilder
+	shown.Range(func(l labels.Label) {
+		if l.Name < TenantLabel {
+			before.Add(l.Name, l.Value)
+		}
+	})
+	return before.Labels()
+}
+
 // storedMatchers returns the matchers for a tenant's stored series that select what the given
 // ones select of its shown series. It reports false if they exclude the tenant.
 func storedMatchers(shown []*labels.Matcher, tenant string) (stored []*labels.Matcher, ok bool) {

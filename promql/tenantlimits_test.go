@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -48,19 +47,15 @@ func TestAQueryOverALimitOfItsTenantIsRefused(t *testing.T) {
 	}
 }
 
-// A label such as __replica__ makes a query over several tenants sort its series, before the query counts them.
+// A label such as __replica__ makes a query over several tenants reorder its series, before the query counts them.
 func TestASortOfSeveralTenantsEndsAtALimit(t *testing.T) {
 	const stored, allowed = 1000, 10
-	samples := make([]sample, stored)
-	for i := range samples {
-		samples[i] = sample{series: named("m", "__replica__", strconv.Itoa(i))}
-	}
 	for limit, l := range map[string]limits.Limits{
 		"max_fetched_series_per_query":               {MaxQuerySeries: allowed},
 		"max_estimated_memory_consumption_per_query": {MaxQueryMemory: allowed * 2048},
 	} {
 		s := serve(t, atNow, multiTenant, limited(l))
-		s.add(t, samples...)
+		s.addNumbered(t, stored, "__replica__")
 		for _, path := range []string{"/api/v1/query?time=1700000000&query=topk(1,m)", "/federate?match[]=m"} {
 			s.store.loseAfter(2*allowed, errors.New("the query has read on"))
 			r := s.get(t, path, "X-Scope-OrgID", "anonymous|green")
@@ -69,12 +64,6 @@ func TestASortOfSeveralTenantsEndsAtALimit(t *testing.T) {
 			}
 		}
 	}
-
-	// The sort counts no series twice.
-	s := serve(t, atNow, multiTenant, limited(limits.Limits{MaxQuerySeries: stored, MaxQueryMemory: stored * 3000}))
-	s.add(t, samples...)
-	s.get(t, "/api/v1/query?time=1700000000&query=topk(1,m)", "X-Scope-OrgID", "anonymous|green").wants(t,
-		`{"resultType":"vector","result":[{"metric":{"__name__":"m","__replica__":"0","__tenant_id__":"anonymous"},"value":[1700000000,"0"]}]}`)
 }
 
 func TestAQueryThatRunsOutOfItsTenantsTimeNamesTheLimit(t *testing.T) {

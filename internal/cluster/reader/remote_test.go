@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/remoteread"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/queryctx"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
@@ -206,6 +207,23 @@ func TestAQueryTakesInNoMoreThanItMay(t *testing.T) {
 	if quorate.KindOf(set.Err()) != quorate.TooLarge {
 		t.Errorf("got %v, want TooLarge", set.Err())
 	}
+}
+
+func TestAStreamedReadCountsWhatItTakesIn(t *testing.T) {
+	const limit = 1000
+	r := NewRigOf(t, 2)
+	r.MustWrite(t, ManySeries(200, At(-10))...)
+	r.SetMaxRemoteBytes(limit)
+	ctx := queryctx.Streamed(t.Context())
+	q, err := r.Querier(ctx, r.Tenant, At(-7200), At(0))
+	require.NoError(t, err)
+	defer q.Close()
+	set := q.Select(ctx, true, nil, Named("m"))
+	for set.Next() {
+		continue
+	}
+	require.NoError(t, set.Err())
+	require.Greater(t, queryctx.Received(ctx).Load(), int64(limit))
 }
 
 // Selects that are read in turns, more of them than a transport would buffer.

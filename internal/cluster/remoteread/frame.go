@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // frameBytes is the size at which an element of a stream is sent. The last record may
@@ -109,6 +110,9 @@ func (r *elementReader) next() ([]byte, error) {
 	element, err := r.recv()
 	switch {
 	case err == nil:
+		if received := queryctx.Received(r.ctx); received != nil {
+			received.Add(int64(len(element)))
+		}
 		return element, r.take(len(element))
 	case r.ctx.Err() != nil:
 		return nil, context.Cause(r.ctx) // as a reader on this node would say it

@@ -4,7 +4,10 @@
 // query may succeed at the next attempt.
 package queryctx
 
-import "context"
+import (
+	"context"
+	"sync/atomic"
+)
 
 type key int
 
@@ -39,9 +42,18 @@ func ForLists(ctx context.Context) context.Context { return with(ctx, forLists) 
 // IsForLists reports whether a context comes from ForLists.
 func IsForLists(ctx context.Context) bool { return has(ctx, forLists) }
 
-// Streamed returns a context whose reader holds one series at a time. So there is no limit on
-// what it receives from other nodes.
-func Streamed(ctx context.Context) context.Context { return with(ctx, streamed) }
+// Streamed returns a context without a limit on what its reader receives from other nodes. That reader
+// holds one series at a time, or else accounts for the bytes that Received counts.
+func Streamed(ctx context.Context) context.Context {
+	return context.WithValue(ctx, streamed, new(atomic.Int64))
+}
+
+// Received returns the bytes that the reader of a context of Streamed has received from other nodes.
+// For other contexts it returns nil.
+func Received(ctx context.Context) *atomic.Int64 {
+	bytes, _ := ctx.Value(streamed).(*atomic.Int64)
+	return bytes
+}
 
 // IsStreamed reports whether the context is of Streamed.
 func IsStreamed(ctx context.Context) bool { return has(ctx, streamed) }

@@ -1,0 +1,169 @@
+package promql
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/util/annotations"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testsize"
+)
+
+type bareSeries struct{ lset labels.Labels }
+
+func (s bareSeries) Labels() labels.Labels { return s.lset }
+
+// storedSet has series in the order of their stored labels, and then fails with late, if that is set.
+type storedSet struct {
+	series []labels.Labels
+	read   int
+	late   error
+	err    error
+
+	each     int64 // the bytes that a series adds to received
+	received atomic.Int64
+}
+
+func (s *storedSet) Next() bool {
+	if s.read == len(s.series) {
+		s.err = s.late
+		return false
+	}
+	s.read++
+	s.received.Add(s.each)
+	return true
+}
+
+func (s *storedSet) At() bareSeries                  { return bareSeries{shownLabels(s.series[s.read-1], "t")} }
+func (s *storedSet) Err() error                      { return s.err }
+func (*storedSet) Warnings() annotations.Annotations { return nil }
+
+// numbered returns the series of some metrics. Each has a number in the label name, beside the labels more.
+func numbered(metrics, each int, name string, more ...string) *storedSet {
+	s := new(storedSet)
+	for i := range metrics * each {
+		s.series = append(s.series, labels.FromStrings(append(more, "__name__", "m"+strconv.Itoa(i/each), name, strconv.Itoa(i))...))
+	}
+	slices.SortFunc(s.series, labels.Compare)
+	return s
+}
+
+func memoryOf(process int64) *memory {
+	return newMemory(EngineConfig{ProcessMemoryBytes: process}, prometheus.NewGauge(prometheus.GaugeOpts{}))
+}
+
+func reordered(stored *storedSet, m *memory) *reorderedSet[bareSeries] {
+	return &reorderedSet[bareSeries]{setOf: stored, room: &reorderRoom{of: m}, received: &stored.received}
+}
+
+func TestReorderedSeriesAreSortedByTheirShownLabels(t *testing.T) {
+	chance := rand.New(rand.NewPCG(testsize.Seed(t, 1), 2))
+	names := []string{"Zone", "__name__", "__replica__", TenantLabel, "job", "original___tenant_id__", "original_a", "original_original___tenant_id__", "site"}
+	for range testsize.Of(500, 50_000) {
+		stored, rarity := new(storedSet), 2+chance.IntN(4)
+		for range 40 {
+			lset := map[string]string{}
+			for _, name := range names {
+				if chance.IntN(rarity) == 0 {
+					lset[name] = strconv.Itoa(chance.IntN(2))
+				}
+			}
+			stored.series = append(stored.series, labels.FromMap(lset))
+		}
+		slices.SortFunc(stored.series, labels.Compare)
+		stored.series = slices.CompactFunc(stored.series, labels.Equal)
+		var got, want []labels.Labels
+		for _, lset := range stored.series {
+			want = append(want, shownLabels(lset, "t"))
+		}
+		slices.SortFunc(want, labels.Compare)
+		for set := reordered(stored, memoryOf(1<<30)); set.Next(); {
+			got = append(got, set.At().Labels())
+		}
+		require.Equal(t, want, got)
+	}
+}
+
+func TestFewSeriesWaitToBeReordered(t *testing.T) {
+	for name, c := range map[string]struct {
+		stored *storedSet
+		ahead  int
+	}{
+		"replicas":                  {numbered(2, 100, "pod", "__replica__", "a"), 0},
+		"only replicas":             {numbered(2, 100, "__replica__"), 1},
+		"a stored label of tenants": {numbered(20, 10, "pod", TenantLabel, "a"), 10},
+	} {
+		sent, ahead := 0, 0
+		for set := reordered(c.stored, memoryOf(1<<30)); set.Next(); {
+			sent++
+			ahead = max(ahead, c.stored.read-sent)
+		}
+		require.Equal(t, 200, sent, name)
+		require.Equal(t, c.ahead, ahead, name)
+	}
+}
+
+// An export would continue behind a waiting series, and so leave out the unread ones before it.
+func TestNoSeriesThatWaitsIsSentAfterAnError(t *testing.T) {
+	m, stored := memoryOf(1<<30), numbered(1, 2*unreserved/seriesBytes, "pod", TenantLabel, "a")
+	stored.late = errors.New("lost")
+	set := reordered(stored, m)
+	require.False(t, set.Next())
+	require.ErrorIs(t, set.Err(), stored.late)
+	require.Zero(t, m.sorting)
+}
+
+func TestSeriesThatWaitReserveMemory(t *testing.T) {
+	const series = 3 * unreserved / seriesBytes
+	ofOneMetric := func() *storedSet { return numbered(1, series+2, "pod", TenantLabel, "a") }
+	m := memoryOf(4 * unreserved)
+	first := reordered(ofOneMetric(), m)
+	require.True(t, first.Next())
+	require.EqualValues(t, 3*unreserved, m.sorting)
+
+	second := reordered(ofOneMetric(), m)
+	require.False(t, second.Next())
+	require.ErrorIs(t, second.Err(), errSortsCrowded)
+
+	for range series {
+		require.True(t, first.Next())
+	}
+	require.Zero(t, m.sorting)
+
+	alone := reordered(ofOneMetric(), memoryOf(2*unreserved))
+	require.False(t, alone.Next())
+	require.Equal(t, quorate.TooLarge, quorate.KindOf(alone.Err()))
+}
+
+func TestSeriesThatWaitReserveTheSamplesFromOtherNodes(t *testing.T) {
+	m, stored := memoryOf(1<<30), numbered(1, 5, "pod", TenantLabel, "a")
+	stored.each = 3 * unreserved
+	set := reordered(stored, m)
+	for waiting := 4; waiting >= 0; waiting-- {
+		require.True(t, set.Next())
+		require.Equal(t, int64(waiting)*stored.each, m.sorting)
+	}
+}
+
+func BenchmarkReorderedSet(b *testing.B) {
+	for name, more := range map[string][]string{"replica": {"__replica__", "a"}, "tenant": {TenantLabel, "a"}} {
+		series := numbered(100, 1000, "pod", more...).series
+		b.Run(name, func(b *testing.B) {
+			sent := 0
+			for b.Loop() {
+				for set := reordered(&storedSet{series: series}, memoryOf(1<<30)); set.Next(); {
+					sent++
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(sent), "ns/series")
+		})
+	}
+}
