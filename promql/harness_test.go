@@ -184,10 +184,11 @@ type lateError struct {
 }
 
 func (s *lateError) Next() bool {
-	if !s.SeriesSet.Next() {
+	more := s.SeriesSet.Next()
+	if !more {
 		s.err = s.late
 	}
-	return s.err == nil
+	return more
 }
 
 func (s *lateError) Err() error { return s.err }

@@ -37,15 +37,8 @@ type longQuerier struct {
 func (longQuerier) Close() error { return nil }
 
 func (q longQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	return faultySet{q.manySeriesQuerier.Select(ctx, sorted, hints, matchers...), q.fault}
+	return &lateError{SeriesSet: q.manySeriesQuerier.Select(ctx, sorted, hints, matchers...), late: q.fault}
 }
-
-type faultySet struct {
-	storage.SeriesSet
-	fault error
-}
-
-func (s faultySet) Err() error { return s.fault }
 
 func TestAListOfSeriesThatIsCutNeverLooksWhole(t *testing.T) {
 	fault := quorate.Errorf(quorate.Unavailable, "shard 1 is away")

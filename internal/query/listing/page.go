@@ -141,12 +141,16 @@ func Send(set storage.SeriesSet, send func(*Page) error) error {
 	for set.Next() {
 		set.At().Labels().Range(func(l labels.Label) { p.Label(l.Name, l.Value) })
 		p.End()
-		if p.IsFull() {
-			if err := send(&p); err != nil {
-				return err
-			}
-			p.Reset()
+		if !p.IsFull() {
+			continue
 		}
+		if err := set.Err(); err != nil { // a merge goes on without a set that has failed
+			return err
+		}
+		if err := send(&p); err != nil {
+			return err
+		}
+		p.Reset()
 	}
 	if err := set.Err(); err != nil || len(p.Ends) == 0 {
 		return err

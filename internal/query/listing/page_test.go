@@ -1,10 +1,12 @@
 package listing
 
 import (
+	"errors"
 	"testing"
 
 	jsoniter "github.com/json-iterator/go"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -64,6 +66,22 @@ func TestAPageIsCut(t *testing.T) {
 		require.Equal(t, want, string(p.Text))
 		require.True(t, p.IsWhole())
 	}
+}
+
+// failedMerge has endless series, and the error of a set that the merge has dropped.
+type failedMerge struct{ storage.SeriesSet }
+
+func (failedMerge) Next() bool { return true }
+
+func (failedMerge) At() storage.Series {
+	return &storage.SeriesEntry{Lset: labels.FromStrings("job", "api")}
+}
+
+// A list with a limit ends at a page, and would then look complete up to there.
+func TestNoPageIsSentAfterAnError(t *testing.T) {
+	lost := errors.New("lost")
+	err := Send(failedMerge{storage.ErrSeriesSet(lost)}, func(*Page) error { return errors.New("enough") })
+	require.ErrorIs(t, err, lost)
 }
 
 func TestSeriesComeOnce(t *testing.T) {
