@@ -81,6 +81,8 @@ func TestAnErrorKeepsPrometheusMessage(t *testing.T) {
 		`up offset -1D`:                  "as `1d`",
 		`max_over_time(a:b[1h:1i])`:      "in steps",
 		`sum by (πόλη) (a\-b)`:           "unquoted names",
+		`up > bool.sent`:                 "unquoted names",
+		`up or.5`:                        "a scalar beside",
 		"up # it's (\n if up":            "the operator if",
 		`1 + with (f(x) = x{y}) f(up)`:   "WITH templates",
 	} {
@@ -144,6 +146,9 @@ func FuzzExplain(f *testing.F) {
 		f.Add(c.form)
 	}
 	for _, query := range append(typos(), "1.5Ki + a offset 1.5h", "a[(STEP())] @ END()") {
+		f.Add(query)
+	}
+	for _, query := range []string{"((m<bool.0)[1:5])", "(m<BOOL.5)[1:5]", "m atan2.5", "m offset.5", "m + on() group_left.5", "m + on() group_right.5"} {
 		f.Add(query)
 	}
 	f.Fuzz(func(t *testing.T, query string) {

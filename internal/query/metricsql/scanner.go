@@ -88,6 +88,8 @@ const spaces = " \t\n\r"
 var (
 	numberToken = regexp.MustCompile(`^(0[xX]\w*|([eE][+-]|[\w.$])+)`)
 	nameToken   = regexp.MustCompile(`^([\pL\w:.]|\\.)+`)
+	// keywordAndNumber matches a text such as bool.5, which is one name in MetricsQL and two tokens in PromQL.
+	keywordAndNumber = regexp.MustCompile(`^(?i:and|or|unless|atan2|bool|group_left|group_right|offset)\.\d`)
 )
 
 // tokenLength returns the length of the first token, or 0 if there is none.
@@ -101,6 +103,8 @@ func (s *scanner) tokenLength(text string) int {
 		return stringLength(text)
 	case isNumber(text):
 		return prefixLength(numberToken, text)
+	case isName(text) && prefixLength(keywordAndNumber, text) > 0:
+		return strings.IndexByte(text, '.')
 	case isName(text):
 		return prefixLength(nameToken, text)
 	case len(text) > 1 && slices.Contains([]string{"==", "!=", "<=", ">=", "=~", "!~"}, text[:2]):
