@@ -249,8 +249,7 @@ func (s *shares) led(ctx context.Context, set quorate.ReplicaSetID) (shard serie
 	if replica.Group() == nil {
 		return nil, 0, quorate.Errorf(quorate.Unavailable, "set %v is sealed", set)
 	}
-	term, _ = replica.Group().Leadership()
-	if _, err := replica.Group().ConfirmRead(ctx); err != nil {
+	if term, err = replica.Group().ConfirmRead(ctx); err != nil {
 		return nil, 0, quorate.Errorf(quorate.Unavailable, "%w", err)
 	}
 	return replica.Counter(), term, nil
