@@ -71,6 +71,24 @@ func TestBadRowsAtTheStartAreNoTitles(t *testing.T) {
 	})
 }
 
+func TestARowOfDataIsNotLostAsAHeader(t *testing.T) {
+	const row = "shop;x,980" // between semicolons, it has a name of the format and a word for the value
+	stored := []string{`loaves{shop="shop;x"} 980`}
+	checkCSV(t, map[string]csvCase{
+		"after the header":     {shops, "shop,loaves\n" + row, stored, ""},
+		"with a tab":           {shops, "shop,loaves\nshop\tx,980", []string{`loaves{shop="shop\tx"} 980`}, ""},
+		"alone":                {shops, row, nil, "line 1: the row may be a header or data; add a first line sep=; if it is a header, or sep=, if it is data"},
+		"after other names":    {shops, "Laden,Brote\n" + row, nil, "line 2: the row may be a header"},
+		"before more rows":     {shops, row + "\nWest,1", nil, "line 1: the row may be a header"},
+		"without a value":      {shops, "shop,loaves\nshop;x,\nWest,1", []string{`loaves{shop="West"} 1`}, ""},
+		"with a bad value":     {shops, "shop,loaves\nshop;x,n/a", nil, `line 2: column 2: "n/a" is no number`},
+		"with that first line": {shops, "sep=,\n" + row, stored, ""},
+		"only a header":        {shops, "shop;loaves (in 1,000)", nil, ""},
+		"with a named comma":   {shops + "&decimal=comma", "shop;PM2,5", nil, ""},
+		"a header after all":   {shops, "shop;PM2,5\nWest;980", []string{`loaves{shop="West"} 980`}, ""},
+	})
+}
+
 func TestNumbersAreReadRightOrRejected(t *testing.T) {
 	const north = `loaves{shop="North"} `
 	checkCSV(t, map[string]csvCase{
@@ -169,6 +187,7 @@ func likeSeconds(at int64) bool { return 1e9 <= at && at < 1<<31 }
 func FuzzCSV(f *testing.F) {
 	f.Add("m", "value", 0.1, int64(1700000000000))
 	f.Add("=m", "'=a\"b,\r\n;\n\r", 1e300, int64(-1))
+	f.Add("0", ";A;A;", 4.761904761904762e+298, int64(180))
 	f.Add("m", " \"", math.Copysign(0, -1), int64(0))
 	f.Fuzz(func(t *testing.T, metric, value string, v float64, at int64) {
 		if !utf8.ValidString(metric) || !utf8.ValidString(value) || metric == "" || value == "" || likeSeconds(at) {

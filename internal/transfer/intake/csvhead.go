@@ -27,6 +27,9 @@ type csvHead struct {
 	data bool
 	// skipped is the first row that was left out, and doubted the first of those that may be data.
 	skipped, doubted skippedRow
+	// ambiguous is the first header that is a good row of data by another separator. Only a good row
+	// after it shows that it was a header.
+	ambiguous skippedRow
 }
 
 // csvHeader is a row with the names of the columns.
@@ -92,6 +95,7 @@ func (h *csvHead) take(line []byte) (ended bool) {
 	case h.cells.filled == 0:
 	case kind == rowNamed, kind == rowHeader && !h.data, kind == rowWords && !h.data && (h.header == nil || !h.header.has(comma)):
 		h.takeHeader(line, comma, kind == rowNamed)
+		h.noteAmbiguousHeader(line, comma)
 	case kind == rowTitle && !h.data, kind == rowShortTitle && !h.data:
 		h.skip(kind == rowShortTitle && bytes.ContainsFunc(line, unicode.IsDigit))
 	default:
@@ -105,14 +109,16 @@ func (h *csvHead) take(line []byte) (ended bool) {
 
 // judge returns the kind of a row and the separators that give it this kind.
 func (h *csvHead) judge(line []byte) (best rowKind, fitting []byte) {
+	if h.hasNamedSeparator() { // a label of a row must not make it the header of another separator
+		if kind := h.kindBy(line, h.comma); kind == rowData || kind == rowBadData || kind == rowTitle {
+			return kind, []byte{h.comma}
+		}
+	}
 	for i, comma := range h.separators {
 		if i < len(h.separators)-1 && bytes.IndexByte(line, comma) < 0 {
 			continue
 		}
-		kind := rowMisquoted
-		if h.cells.split(line, comma, h.format.kept()) == nil {
-			kind = h.kind()
-		}
+		kind := h.kindBy(line, comma)
 		if (kind == rowData || kind == rowBadData) && h.header != nil && !h.header.allows(comma) {
 			continue
 		}
@@ -127,6 +133,19 @@ func (h *csvHead) judge(line []byte) (best rowKind, fitting []byte) {
 		return rowShortData, []byte{h.comma}
 	}
 	return best, fitting
+}
+
+// hasNamedSeparator reports whether a header with a name of the format has shown the separator.
+func (h *csvHead) hasNamedSeparator() bool {
+	return h.header != nil && h.header.named && h.header.has(h.comma)
+}
+
+// kindBy returns the kind that a row has with one separator. It replaces the current cells.
+func (h *csvHead) kindBy(line []byte, comma byte) rowKind {
+	if h.cells.split(line, comma, h.format.kept()) != nil {
+		return rowMisquoted
+	}
+	return h.kind()
 }
 
 func (h *csvHeader) has(comma byte) bool { return h.widths[comma].count > 0 }
@@ -225,6 +244,25 @@ func (h *csvHead) takeHeader(line []byte, comma byte, named bool) {
 	}
 }
 
+// noteAmbiguousHeader remembers a header that is a good row of data by another separator.
+func (h *csvHead) noteAmbiguousHeader(line []byte, comma byte) {
+	for _, other := range h.separators {
+		if h.ambiguous.line == 0 && h.isGoodRow(line, other) {
+			why := fmt.Errorf("the row may be a header or data; add a first line sep=%c if it is a header, or sep=%c if it is data", comma, other)
+			h.ambiguous = skippedRow{h.line, why}
+		}
+	}
+}
+
+// isGoodRow reports whether a row could be stored with one separator. It replaces the current cells.
+func (h *csvHead) isGoodRow(line []byte, comma byte) bool {
+	if comma == h.numbers.named { // as in narrow
+		return false
+	}
+	defer func(before csvNumbers) { h.numbers = before }(h.numbers)
+	return h.kindBy(line, comma) == rowData && h.parse(comma) == nil
+}
+
 // checkOrder returns an error if a header has a name of the format in the place of another one.
 func (f *csvFormat) checkOrder(header [][]byte) error {
 	for i := range f.columns {
@@ -265,7 +303,10 @@ func (h *csvHead) beginData() {
 // end reports a file without a good row, unless it is a table without rows.
 func (h *csvHead) end() {
 	switch {
-	case h.data, h.refusals > 0, h.failure != nil:
+	case h.failure != nil:
+	case h.ambiguous.line > 0:
+		h.refuseUnreadable(h.ambiguous.line, h.ambiguous.why)
+	case h.data, h.refusals > 0:
 	case h.doubted.line > 0:
 		h.beginData()
 	case h.skipped.line > 0 && (h.header == nil || !h.header.named):
