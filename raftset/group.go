@@ -244,7 +244,7 @@ func (g *Group) Flush(ctx context.Context) error {
 // leader can do that. Other replicas return the errors of Propose.
 func (g *Group) Rewrite(ctx context.Context) error {
 	if g.machine.index.Load() <= g.manifests.current().index {
-		if _, err := g.proposer.propose(ctx, kindFence, nil); err != nil {
+		if _, err := g.proposer.propose(ctx, anyTerm, kindFence, nil); err != nil {
 			return fmt.Errorf("rewrite: %w", err)
 		}
 	}

@@ -101,7 +101,7 @@ func (m *machine) apply(logs []*raft.Log) error {
 		m.bytes.Add(int64(len(l.Data)))
 		m.replay.applied(l.Index, len(l.Data))
 		m.catchUp.applied(l.Index)
-		if err := m.proposer.land(l.Data, answer); err != nil {
+		if err := m.proposer.land(l, answer); err != nil {
 			return fmt.Errorf("apply entry %d: %w", l.Index, err)
 		}
 	}

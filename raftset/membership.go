@@ -193,7 +193,7 @@ func (g *Group) change(ctx context.Context, c memberChange) error {
 // set has no such entry.
 func (g *Group) commitByFence(ctx context.Context) {
 	if _, committed := g.roster.both(); !committed {
-		_, _ = g.proposer.propose(ctx, kindFence, nil) // the change reports the outcome
+		_, _ = g.proposer.propose(ctx, anyTerm, kindFence, nil) // the change reports the outcome
 	}
 }
 

@@ -75,11 +75,18 @@ func newProposer(g *Group) *proposer {
 // ErrOutcomeUnknown may the command take effect. A command over 16 MiB is an
 // error of kind TooLarge.
 func (g *Group) Propose(ctx context.Context, kind wire.Kind, command []byte) (any, error) {
+	return g.ProposeInTerm(ctx, anyTerm, kind, command)
+}
+
+// ProposeInTerm is Propose for a command that the caller has checked as the leader of a term. It
+// returns a NotLeaderError unless the replica still leads in that term when the command leaves the
+// queue. Nobody leads in term 0.
+func (g *Group) ProposeInTerm(ctx context.Context, term uint64, kind wire.Kind, command []byte) (any, error) {
 	if len(command) > maxCommandBytes {
 		return nil, quorate.Errorf(quorate.TooLarge, "set %d: command of %d bytes is over the limit of %d", g.set, len(command), maxCommandBytes)
 	}
 	start := time.Now()
-	value, err := g.proposer.propose(ctx, kind, command)
+	value, err := g.proposer.propose(ctx, term, kind, command)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +96,7 @@ func (g *Group) Propose(ctx context.Context, kind wire.Kind, command []byte) (an
 	return value, nil
 }
 
-func (p *proposer) propose(ctx context.Context, kind wire.Kind, command []byte) (any, error) {
+func (p *proposer) propose(ctx context.Context, term uint64, kind wire.Kind, command []byte) (any, error) {
 	g := p.group
 	m := g.host.metrics
 	if err := ctx.Err(); err != nil {
@@ -114,7 +121,7 @@ func (p *proposer) propose(ctx context.Context, kind wire.Kind, command []byte) 
 		return nil, fmt.Errorf("set %d: %w", g.set, ErrNoSpace)
 	}
 	c := g.host.calls.Get().(*call)
-	c.kind, c.command = kind, command
+	c.kind, c.command, c.term = kind, command, term
 	if err := p.queue.add(c); err != nil {
 		g.host.release(c)
 		if err == ErrOverloaded { //nolint:errorlint // the queue returns it bare
@@ -293,11 +300,11 @@ func (p *proposer) encode() *flight {
 // It refuses an entry only while it does not lead, or hands over (see hold); so
 // if this replica led in the same term before and after, the entry was
 // accepted, and from then on only the loss of that term can lose it, which the
-// supervisor notices.
+// supervisor notices. The calls of an entry all allow the same terms.
 func (p *proposer) submit(f *flight) {
 	g := p.group
 	term, leader := g.Leadership()
-	if !leader {
+	if !leader || !f.calls[0].allows(term) {
 		<-p.flights.slots
 		g.host.metrics.rejected.Add(float64(len(f.calls)))
 		f.settle(g.refusal())
@@ -315,13 +322,17 @@ func (p *proposer) submit(f *flight) {
 }
 
 // land hands out the results of an applied entry.
-func (p *proposer) land(data []byte, results []any) error {
-	f, lost := p.flights.land(data)
+func (p *proposer) land(entry *raft.Log, results []any) error {
+	f, lost := p.flights.land(entry.Data)
 	p.lose(lost)
 	if f == nil {
 		return nil
 	}
-	if !isFence(data) && len(results) != len(f.calls) {
+	if f.term != entry.Term { // the term changed during submit, which has not noticed that yet
+		p.lose([]*flight{f})
+		return nil
+	}
+	if !isFence(entry.Data) && len(results) != len(f.calls) {
 		f.settle(p.group.unknown("the state machine returned a wrong number of results"))
 		return fmt.Errorf("the state machine returned %d results for an entry of %d commands", len(results), len(f.calls))
 	}

@@ -120,6 +120,34 @@ func TestWhatWaitsTogetherIsJoinedByKind(t *testing.T) {
 	}
 }
 
+func TestACommandOfAnotherTermIsRefusedAndItsNeighboursAreNot(t *testing.T) {
+	g, l, release := stalled(t, HostConfig{InFlight: 1})
+	ctx := context.WithoutCancel(t.Context())
+	term, _ := g.Leadership()
+	first := sending(t, g, ctx, testKind, []byte("first"))
+	terms := []uint64{term, term - 1, anyTerm, 0, term, term + 1}
+	answers := make([]chan error, len(terms))
+	for i, checked := range terms {
+		answers[i] = make(chan error, 1)
+		go func() {
+			_, err := g.ProposeInTerm(ctx, checked, testKind, fmt.Append(nil, i))
+			answers[i] <- err
+		}()
+		testwait.For(t, "the command to be queued", func() bool { return g.pending() == i+2 })
+	}
+	release()
+	if err := <-first; err != nil {
+		t.Fatal(err)
+	}
+	for i, answer := range answers {
+		err := <-answer
+		if wantsRefusal := i%2 == 1; errors.As(err, new(*NotLeaderError)) != wantsRefusal {
+			t.Errorf("the command of term %d gets %v in term %d", terms[i], err, term)
+		}
+	}
+	wantLines(t, l, "first", "0", "2", "4")
+}
+
 func TestLittleWaitsForWhatIsInFlightAndMuchDoesNot(t *testing.T) {
 	g, l, release := stalled(t, HostConfig{})
 	ctx := context.WithoutCancel(t.Context())

@@ -1,6 +1,7 @@
 package raftset
 
 import (
+	"math"
 	"sync"
 
 	"github.com/quorate/quorate/internal/wire"
@@ -10,13 +11,23 @@ import (
 // that changes nothing and is not handed to the state machine.
 const kindFence wire.Kind = 0
 
+// anyTerm is the term of a call that the replica may propose whenever it leads.
+const anyTerm = math.MaxUint64
+
 // call is one command on its way, and its caller's place to wait.
 type call struct {
 	kind    wire.Kind
 	command []byte
+	term    uint64 // the only one in which it may be proposed, or anyTerm
 	// done has room for the one outcome that every queued call gets.
 	done chan outcome
 }
+
+// allows reports whether the call may be proposed in a term.
+func (c *call) allows(term uint64) bool { return c.term == anyTerm || c.term == term }
+
+// joins reports whether the call may share an entry with another one.
+func (c *call) joins(other *call) bool { return c.kind == other.kind && c.term == other.term }
 
 type outcome struct {
 	value any
@@ -68,8 +79,8 @@ func (q *queue) waiting() (bytes, calls int) {
 	return q.bytes, len(q.calls)
 }
 
-// take removes the longest run of calls of one kind from the queue's head whose
-// commands together do not exceed limit bytes, and at least one call if any
+// take removes the longest run of calls of one kind and term from the queue's head
+// whose commands together do not exceed limit bytes, and at least one call if any
 // waits. It appends them to dst.
 func (q *queue) take(dst []*call, limit int) []*call {
 	q.mu.Lock()
@@ -77,7 +88,7 @@ func (q *queue) take(dst []*call, limit int) []*call {
 	n, bytes := 0, 0
 	for n < len(q.calls) {
 		c := q.calls[n]
-		if n > 0 && (c.kind != q.calls[0].kind || bytes+len(c.command) > limit) {
+		if n > 0 && (!c.joins(q.calls[0]) || bytes+len(c.command) > limit) {
 			break
 		}
 		bytes += len(c.command)

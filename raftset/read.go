@@ -32,7 +32,7 @@ func (g *Group) ConfirmRead(ctx context.Context) (uint64, error) {
 	}
 	if g.machine.term.Load() < term {
 		// Once a term and group: nothing of this term was applied yet.
-		if _, err := g.proposer.propose(ctx, kindFence, nil); err != nil {
+		if _, err := g.proposer.propose(ctx, anyTerm, kindFence, nil); err != nil {
 			return 0, err
 		}
 	}

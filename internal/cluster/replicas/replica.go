@@ -112,7 +112,8 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 	if r.takesNothing() {
 		return &wire.BatchResult{Status: wire.BatchSealed}, nil
 	}
-	if term, leads := r.group.Leadership(); leads && r.series != nil {
+	term := r.leadingTerm()
+	if term != notLeading && r.series != nil {
 		admission, err := r.series.Admit(ctx, r.set, term, limitedShard{r.shard}, batch)
 		if err != nil {
 			return nil, retry.Mark(fmt.Errorf("set %v: %w", r.set, err))
@@ -126,21 +127,34 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 				LabelSet: admission.LabelSet, NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
 			}, nil
 		}
-		result, err := r.proposeWrite(ctx, batch)
+		result, err := r.proposeWrite(ctx, term, batch)
 		admission.Done(err == nil && result.Status == wire.BatchApplied)
 		return result, err
 	}
-	return r.proposeWrite(ctx, batch)
+	return r.proposeWrite(ctx, term, batch)
+}
+
+// notLeading is a term in which nobody leads, so that the group refuses its commands.
+const notLeading = 0
+
+// leadingTerm returns the term in which this replica leads, or notLeading. Only a leader checks a
+// command, so all checks and the proposal must use the result of one call. Otherwise, a replica that
+// is elected in between would propose a command that nobody has checked (PROTOCOL 6).
+func (r *Replica) leadingTerm() uint64 {
+	if term, leads := r.group.Leadership(); leads {
+		return term
+	}
+	return notLeading
 }
 
 // proposeWrite proposes a batch that the set has room for.
-func (r *Replica) proposeWrite(ctx context.Context, batch []byte) (*wire.BatchResult, error) {
-	if _, leads := r.group.Leadership(); leads { // a follower may lack series that the set has
+func (r *Replica) proposeWrite(ctx context.Context, term uint64, batch []byte) (*wire.BatchResult, error) {
+	if term != notLeading { // a follower may lack series that the set has
 		if rejected := r.rejectIfFull(batch); rejected != nil {
 			return rejected, nil
 		}
 	}
-	return propose[*wire.BatchResult](ctx, r, wire.KindWrite, r.withoutNewFamilies(batch))
+	return propose[*wire.BatchResult](ctx, r, term, wire.KindWrite, r.withoutNewFamilies(batch))
 }
 
 // Delete proposes one encoded wire.Deletion and returns the result of Apply. This
@@ -149,7 +163,7 @@ func (r *Replica) Delete(ctx context.Context, deletion []byte) (*tsdbshard.Delet
 	if r.takesNothing() {
 		return &tsdbshard.DeleteResult{Sealed: true}, nil
 	}
-	return propose[*tsdbshard.DeleteResult](ctx, r, wire.KindDelete, deletion)
+	return propose[*tsdbshard.DeleteResult](ctx, r, r.leadingTerm(), wire.KindDelete, deletion)
 }
 
 // takesNothing reports whether the set is sealed, as far as this replica knows. A seal
@@ -164,18 +178,18 @@ func (r *Replica) takesNothing() bool {
 	return sealed
 }
 
-// propose commits and applies one command, and returns the result of Apply, which must
-// be an A.
-func propose[A any](ctx context.Context, r *Replica, kind wire.Kind, command []byte) (answer A, err error) {
-	if _, leads := r.group.Leadership(); leads && r.admit != nil {
+// propose commits and applies one command in a term, and returns the result of Apply,
+// which must be an A.
+func propose[A any](ctx context.Context, r *Replica, term uint64, kind wire.Kind, command []byte) (answer A, err error) {
+	if term != notLeading && r.admit != nil {
 		if err := r.admit(); err != nil {
 			return answer, err
 		}
 	}
-	if err := r.fence(ctx); err != nil {
+	if err := r.fence(ctx, term); err != nil {
 		return answer, err
 	}
-	got, err := r.group.Propose(ctx, kind, command)
+	got, err := r.group.ProposeInTerm(ctx, term, kind, command)
 	if err != nil {
 		return answer, r.classify(err)
 	}
@@ -190,10 +204,9 @@ func propose[A any](ctx context.Context, r *Replica, kind wire.Kind, command []b
 // term, before its first write. So it takes no samples beyond a cut that it has missed,
 // and none at all if its set was refounded. A leader that cannot reach the metadata goes
 // by its own map, and confirms when they are back (PROTOCOL 6).
-func (r *Replica) fence(ctx context.Context) error {
-	term, leads := r.group.Leadership()
-	if !leads || r.fenced.Load() == term {
-		return nil // Propose says what is wrong where this replica does not lead
+func (r *Replica) fence(ctx context.Context, term uint64) error {
+	if term == notLeading || r.fenced.Load() == term {
+		return nil // the group says what is wrong where this replica does not lead
 	}
 	if known, ok := r.unconfirmedBounds(); ok {
 		return r.checkBounds(known)

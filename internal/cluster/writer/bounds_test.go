@@ -11,8 +11,10 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/cluster/retry"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -100,6 +102,52 @@ func TestProtocol6ALeaderConfirmsItsBoundsOnceATermBeforeItWrites(t *testing.T) 
 			t.Error(err)
 		}
 	})
+}
+
+// interruptedContext calls a function when it is first asked for its error. A group asks for that
+// after the replica's checks of a command, and before its proposal.
+type interruptedContext struct {
+	context.Context //nolint:containedctx // it is one
+	interrupt       func()
+}
+
+func (c *interruptedContext) Err() error {
+	if interrupt := c.interrupt; interrupt != nil {
+		c.interrupt = nil
+		interrupt()
+	}
+	return c.Context.Err()
+}
+
+// Without the confirmation, the metadata would take the set for empty, and no backup would have the write.
+func TestProtocol6AReplicaThatIsElectedDuringAWriteDoesNotTakeIt(t *testing.T) {
+	for name, ledBefore := range map[string]bool{"as a follower": false, "as an earlier leader": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := NewReplicatedRig(t)
+				set, node := r.Sets[0], r.Nodes[0]
+				if leads := r.LeaderOf(set) == node; leads != ledBefore {
+					handOver(r, set)
+				}
+				replica, err := r.Homes[node].Replicas.Get(set)
+				require.NoError(t, err)
+				ctx := &interruptedContext{t.Context(), func() {
+					if ledBefore {
+						handOver(r, set)
+					}
+					handOver(r, set)
+				}}
+				batch := (&wire.Batch{Tenant: r.Tenant}).Append(nil)
+				_, err = replica.Write(ctx, batch)
+				require.Equal(t, node, r.LeaderOf(set), "the election has not happened")
+				require.True(t, retry.IsRetriable(err), "the error is %v", err)
+
+				_, err = replica.Write(t.Context(), batch)
+				require.NoError(t, err)
+				require.False(t, r.Client.Map().Set(set).Unwritten)
+			})
+		})
+	}
 }
 
 // cutOffMeta is a Meta that has lost its map lease for as long as it is silent.
