@@ -85,6 +85,7 @@ func TestARowOfDataIsNotLostAsAHeader(t *testing.T) {
 		"with that first line": {shops, "sep=,\n" + row, stored, ""},
 		"only a header":        {shops, "shop;loaves (in 1,000)", nil, ""},
 		"with a named comma":   {shops + "&decimal=comma", "shop;PM2,5", nil, ""},
+		"a title with a name":  {shops, "Shop, first floor\nshop;PM2,5\nWest;11,5", []string{`loaves{shop="West"} 11.5`}, ""},
 		"a header after all":   {shops, "shop;PM2,5\nWest;980", []string{`loaves{shop="West"} 980`}, ""},
 	})
 }

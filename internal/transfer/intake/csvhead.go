@@ -36,8 +36,8 @@ type csvHead struct {
 type csvHeader struct {
 	// widths has its width by each separator that gives it enough cells.
 	widths map[byte]csvWidth
-	// named means that it has a name of the format.
-	named bool
+	// named means that it has a name of the format, which a title may have too. complete means that it has all.
+	named, complete bool
 }
 
 // skippedRow is a line with the reason why it is no data. The zero value is none.
@@ -109,7 +109,7 @@ func (h *csvHead) take(line []byte) (ended bool) {
 
 // judge returns the kind of a row and the separators that give it this kind.
 func (h *csvHead) judge(line []byte) (best rowKind, fitting []byte) {
-	if h.hasNamedSeparator() { // a label of a row must not make it the header of another separator
+	if h.knowsSeparator() { // a label of a row must not make it the header of another separator
 		if kind := h.kindBy(line, h.comma); kind == rowData || kind == rowBadData || kind == rowTitle {
 			return kind, []byte{h.comma}
 		}
@@ -135,9 +135,9 @@ func (h *csvHead) judge(line []byte) (best rowKind, fitting []byte) {
 	return best, fitting
 }
 
-// hasNamedSeparator reports whether a header with a name of the format has shown the separator.
-func (h *csvHead) hasNamedSeparator() bool {
-	return h.header != nil && h.header.named && h.header.has(h.comma)
+// knowsSeparator reports whether a header with all names of the format has shown the separator.
+func (h *csvHead) knowsSeparator() bool {
+	return h.header != nil && h.header.complete && h.header.has(h.comma)
 }
 
 // kindBy returns the kind that a row has with one separator. It replaces the current cells.
@@ -235,7 +235,8 @@ func (h *csvHead) takeHeader(line []byte, comma byte, named bool) {
 		h.failure = quorate.Errorf(quorate.Invalid, "line %d: %w; nothing is stored", h.line, err)
 		return
 	}
-	h.header, h.comma = &csvHeader{widths: make(map[byte]csvWidth), named: named}, comma
+	h.header = &csvHeader{widths: make(map[byte]csvWidth), named: named, complete: named && h.format.isNamedBy(h.cells.text)}
+	h.comma = comma
 	for _, other := range h.separators {
 		var cells csvCells
 		if cells.split(line, other, h.format.kept()) == nil && cells.count >= len(h.format.columns) && (other == comma || !named && cells.count > 1) {
@@ -261,6 +262,16 @@ func (h *csvHead) isGoodRow(line []byte, comma byte) bool {
 	}
 	defer func(before csvNumbers) { h.numbers = before }(h.numbers)
 	return h.kindBy(line, comma) == rowData && h.parse(comma) == nil
+}
+
+// isNamedBy reports whether a header has each name of the format in its column.
+func (f *csvFormat) isNamedBy(header [][]byte) bool {
+	for i := range f.columns {
+		if name := f.columns[i].name(); name != "" && !bytes.EqualFold(header[i], []byte(name)) {
+			return false
+		}
+	}
+	return true
 }
 
 // checkOrder returns an error if a header has a name of the format in the place of another one.
