@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -136,6 +137,11 @@ func TestTheOnlyNodeOutlivesAHungDisk(t *testing.T) {
 		testwait.For(t, "the write of "+name, func() bool { status, _ := write(name); return status == http.StatusNoContent })
 	}
 	taken("before")
+	sets := s.clusterSets(t)
+	today := slices.IndexFunc(sets, func(set clusterSet) bool { return strings.HasPrefix(set.Start, now.UTC().Format(time.DateOnly)) })
+	if today < 0 {
+		t.Fatalf("no set begins today: %+v", sets)
+	}
 	thaw := v.freeze(t)
 	var stuck sync.WaitGroup
 	stuck.Go(func() { write("stuck") })
@@ -143,6 +149,9 @@ func TestTheOnlyNodeOutlivesAHungDisk(t *testing.T) {
 		_, body := get(t, s.adminURL("problems"), "", nil)
 		return bytes.Contains(body, []byte(" hangs"))
 	})
+	// The status may be about another set, whose write began sooner. Until its own hangs, a set queues writes.
+	hangs := fmt.Appendf(nil, `rejecting writes" err="set %d,`, sets[today].Set)
+	testwait.For(t, "today's set to reject writes", func() bool { return bytes.Contains(s.log(t), hangs) })
 	if status, text := write("rejected"); status != http.StatusServiceUnavailable || !strings.Contains(text, "the disk hangs") {
 		t.Errorf("a write gets %d %s", status, text)
 	}
