@@ -70,10 +70,15 @@ func (t *csvRows) translate() {
 	head := &csvHead{csvRows: t, separators: []byte{'\t', ';', ','}}
 	for line, more := t.next(); more; line, more = t.next() {
 		line = bytes.TrimSuffix(line, []byte{'\r'})
-		if len(bytes.TrimSpace(line)) == 0 || head != nil && !head.take(line) {
+		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		head = nil
+		if head != nil {
+			if line = head.take(line); line == nil {
+				continue
+			}
+			head = nil
+		}
 		if err := t.cells.split(line, t.comma, t.format.kept()); err != nil {
 			t.refuse(misquoted{err})
 			continue

@@ -2,12 +2,16 @@ package intake_test
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/transfer/intake"
@@ -86,8 +90,82 @@ func TestARowOfDataIsNotLostAsAHeader(t *testing.T) {
 		"only a header":        {shops, "shop;loaves (in 1,000)", nil, ""},
 		"with a named comma":   {shops + "&decimal=comma", "shop;PM2,5", nil, ""},
 		"a title with a name":  {shops, "Shop, first floor\nshop;PM2,5\nWest;11,5", []string{`loaves{shop="West"} 11.5`}, ""},
+		"the only name, title": {"1:time:unix_s,2:metric:pm25", "Station Nord, pm25\nZeit;pm25;PM2,5\n1700000000;7;8", []string{"pm25{} 7@1700000000000"}, ""},
+		"before no values":     {shops, "shop;PM2,5\nWest;", nil, ""},
+		"before other ones":    {shops, row + "\nWest,", nil, "line 1: the row may be a header"},
+		"a number in quotes":   {shops + "&decimal=comma", `shop;x,"11,5"`, nil, "line 1: the row may be a header"},
 		"a header after all":   {shops, "shop;PM2,5\nWest;980", []string{`loaves{shop="West"} 980`}, ""},
 	})
+}
+
+func TestAHeaderWithADecimalCommaIsNotStoredAsData(t *testing.T) {
+	const header = "Raum;PM2,5\n" // between commas, it has a label and a value
+	const withComma, withPoint = shops + "&decimal=comma", shops + "&decimal=point"
+	west := []string{`loaves{shop="West"} 11.5`}
+	first := `loaves{shop="Raum;PM2"} 5`
+	checkCSV(t, map[string]csvCase{
+		"before a whole number":  {shops, header + "Ost;7\nWest;11,5", append([]string{`loaves{shop="Ost"} 7`}, west...), ""},
+		"before an empty value":  {shops, header + "Ost;\nWest;11,5", west, ""},
+		"before a bad row":       {shops, header + "Ost;n/a\nWest;11,5", west, `line 2: column 2: "n/a" is no number`},
+		"before no good row":     {shops, header + "Ost;n/a", nil, "line 1: the row may be a header or data"},
+		"with a named comma":     {withComma, header + "West;11,5", west, ""},
+		"with tabs":              {withComma, "Raum\tPM2,5\r\n\r\nWest\t11,5\r\n", west, ""},
+		"after a title":          {withComma, "Luft, Januar\n" + header + "West;11,5", west, ""},
+		"with a time":            {"1:time:unix_s,2:metric:a", "Zeit;PM2,5\n1700000000;11,5", []string{"a{} 11.5@1700000000000"}, ""},
+		"like a bad row":         {withComma, "Raum;PM 2,5\nWest;11,5", west, `line 1: column 2: "PM 2,5" is no number`},
+		"all rows fit both":      {shops, header + "West;11,5", nil, "line 1: the cells may be separated by ';' or by ','; add the parameter decimal=comma"},
+		"with a named point":     {withPoint, header + "West;11,5", []string{first, `loaves{shop="West;11"} 5`}, ""},
+		"data, alone":            {shops, header, []string{first}, ""},
+		"data before a row":      {withComma, header + "\nWest,1", []string{first, `loaves{shop="West"} 1`}, ""},
+		"data before its like":   {shops, header + "Raum;PM1,6\nend", []string{first, `loaves{shop="Raum;PM1"} 6`}, `line 3: "end" is one cell`},
+		"data before two lines":  {shops, header + "\"a\nb\",1", []string{first, `loaves{shop="a\nb"} 1`}, ""},
+		"data before no value":   {shops, header + "West;1,", []string{first}, ""},
+		"data with quotes":       {withComma, "a;b,\"0,5\"\nc;1,7", []string{`loaves{shop="a;b"} 0.5`, `loaves{shop="c;1"} 7`}, ""},
+		"data with a point":      {shops, "a;b1,0.5\nc;1,7", []string{`loaves{shop="a;b1"} 0.5`, `loaves{shop="c;1"} 7`}, ""},
+		"a label with a comma":   {shops, header + "Ost, oben;7\nWest;11,5", append([]string{`loaves{shop="Ost, oben"} 7`}, west...), ""},
+		"before a stray line":    {withComma, header + "Erdgeschoss\nWest;11,5", west, ""},
+		"data before a comment":  {shops, header + "# paused; swapped\nWest,1", []string{first, `loaves{shop="West"} 1`}, `line 2: "# paused; swapped" is one cell`},
+		"data with more columns": {shops, "web1,5,http;https\nweb2,7,80;443", []string{`loaves{shop="web1"} 5`, `loaves{shop="web2"} 7`}, ""},
+		"data before a bad row":  {withComma, header + "West,n/a", []string{first}, `line 2: column 2: "n/a" is no number`},
+		"data after the names":   {shops, "shop,Brote\n" + header + "West;11,5", []string{first, `loaves{shop="West;11"} 5`}, ""},
+		"data before a long row": {shops, header + strings.Repeat("x", 2<<20) + "\nWest,1", []string{first, `loaves{shop="West"} 1`}, "line 2: the line is over the limit"},
+	})
+}
+
+func TestARowThatWaitsForTheNextKeepsItsTextAndTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := new(endpoint)
+		config := configFor(t, e)
+		config.Now = time.Now
+		in, out := io.Pipe()
+		began := time.Now()
+		go func() {
+			fmt.Fprint(out, "a;x1,5\n")
+			<-time.NewTimer(time.Minute).C
+			fmt.Fprint(out, "b;y2,6\n")
+			out.Close()
+		}()
+		status, text := post(t, intake.CSV(config), "/?format="+shops, in)
+		want := []string{
+			fmt.Sprintf(`loaves{shop="a;x1"} 5@%d`, began.UnixMilli()),
+			fmt.Sprintf(`loaves{shop="b;y2"} 6@%d`, began.Add(time.Minute).UnixMilli()),
+		}
+		if status != http.StatusNoContent || !slices.Equal(e.samples, want) {
+			t.Errorf("%d %s, stored %q, want %q", status, text, e.samples, want)
+		}
+	})
+}
+
+func TestARowThatWaitsForTheNextIsStoredIfTheBodyBreaks(t *testing.T) {
+	e := new(endpoint)
+	cut := io.MultiReader(strings.NewReader("a;x1,5\nb;1"), iotest.ErrReader(io.ErrUnexpectedEOF))
+	status, text := post(t, intake.CSV(configFor(t, e)), "/?format="+shops, cut)
+	if status != http.StatusBadRequest || !strings.Contains(text, "everything before line 2 is stored") {
+		t.Errorf("%d %s", status, text)
+	}
+	if want := []string{`loaves{shop="a;x1"} 5`}; !slices.Equal(e.samples, want) {
+		t.Errorf("stored are %q, want %q", e.samples, want)
+	}
 }
 
 func TestNumbersAreReadRightOrRejected(t *testing.T) {

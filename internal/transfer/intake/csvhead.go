@@ -27,8 +27,8 @@ type csvHead struct {
 	data bool
 	// skipped is the first row that was left out, and doubted the first of those that may be data.
 	skipped, doubted skippedRow
-	// ambiguous is the first header that is a good row of data by another separator. Only a good row
-	// after it shows that it was a header.
+	// ambiguous is the first header that is a good row of data by another separator. Only a row with
+	// its own separator after it shows that it was a header.
 	ambiguous skippedRow
 }
 
@@ -62,25 +62,32 @@ const (
 	rowNamed // a header with a name of the format
 )
 
-// take handles a line that is not empty. It returns true once the head has ended, without handling
-// the line. The separator and the file's width are set then.
-func (h *csvHead) take(line []byte) (ended bool) {
+// take handles a line that is not empty. If it is the first good row, the head has ended: take sets
+// the separator and the file's width, and returns the row for the caller to store. Otherwise it
+// returns nil. The argument is no longer valid afterwards.
+func (h *csvHead) take(line []byte) (first []byte) {
 	if comma, says := bytes.CutPrefix(line, []byte("sep=")); says && len(comma) == 1 { // for Excel
 		h.separators, h.comma = []byte{comma[0]}, comma[0]
-		return false
+		return nil
 	}
 	kind, fitting := h.judge(line)
+	if other := h.rivalSeparator(line, kind, fitting); other != 0 {
+		line = bytes.Clone(line) // the next line may take its place in the buffer
+		if kind, fitting = h.judgeByNextRow(line, other); h.failure != nil {
+			return nil
+		}
+	}
 	if kind == rowData {
 		if fitting = h.narrow(fitting); len(fitting) > 1 {
 			h.beginData()
 			h.refuse(fmt.Errorf("the cells may be separated by %q or by %q; add the parameter decimal=comma or decimal=point, or a first line like sep=%[1]c", fitting[0], fitting[1]))
-			return false
+			return nil
 		}
 	}
 	comma := fitting[0]
 	if err := h.cells.split(line, comma, h.format.kept()); err != nil {
 		h.refuse(misquoted{err})
-		return false
+		return nil
 	}
 	switch {
 	case kind == rowData:
@@ -91,20 +98,23 @@ func (h *csvHead) take(line []byte) (ended bool) {
 		} else if comma == ',' && h.numbers.named != ',' && h.cells.count > len(h.format.columns) && h.hasSplitNumber() {
 			h.doubtedFirst = h.line
 		}
-		return true
+		return line
 	case h.cells.filled == 0:
 	case kind == rowNamed, kind == rowHeader && !h.data, kind == rowWords && !h.data && (h.header == nil || !h.header.has(comma)):
 		h.takeHeader(line, comma, kind == rowNamed)
 		h.noteAmbiguousHeader(line, comma)
 	case kind == rowTitle && !h.data, kind == rowShortTitle && !h.data:
 		h.skip(kind == rowShortTitle && bytes.ContainsFunc(line, unicode.IsDigit))
+		if kind == rowTitle && comma == h.comma { // a row without values confirms the header, too
+			h.ambiguous = skippedRow{}
+		}
 	default:
 		h.beginData()
 		if err := h.row(comma); err != nil {
 			h.refuse(err)
 		}
 	}
-	return false
+	return nil
 }
 
 // judge returns the kind of a row and the separators that give it this kind.
@@ -245,33 +255,21 @@ func (h *csvHead) takeHeader(line []byte, comma byte, named bool) {
 	}
 }
 
-// noteAmbiguousHeader remembers a header that is a good row of data by another separator.
-func (h *csvHead) noteAmbiguousHeader(line []byte, comma byte) {
-	for _, other := range h.separators {
-		if h.ambiguous.line == 0 && h.isGoodRow(line, other) {
-			why := fmt.Errorf("the row may be a header or data; add a first line sep=%c if it is a header, or sep=%c if it is data", comma, other)
-			h.ambiguous = skippedRow{h.line, why}
-		}
-	}
-}
-
-// isGoodRow reports whether a row could be stored with one separator. It replaces the current cells.
-func (h *csvHead) isGoodRow(line []byte, comma byte) bool {
-	if comma == h.numbers.named { // as in narrow
-		return false
-	}
-	defer func(before csvNumbers) { h.numbers = before }(h.numbers)
-	return h.kindBy(line, comma) == rowData && h.parse(comma) == nil
-}
-
-// isNamedBy reports whether a header has each name of the format in its column.
+// isNamedBy reports whether a header has each name of the format in its column. It needs at least
+// two, because a title such as "Station North, pm25" may have one by chance.
 func (f *csvFormat) isNamedBy(header [][]byte) bool {
+	names := 0
 	for i := range f.columns {
-		if name := f.columns[i].name(); name != "" && !bytes.EqualFold(header[i], []byte(name)) {
+		name := f.columns[i].name()
+		if name == "" {
+			continue
+		}
+		if !bytes.EqualFold(header[i], []byte(name)) {
 			return false
 		}
+		names++
 	}
-	return true
+	return names > 1
 }
 
 // checkOrder returns an error if a header has a name of the format in the place of another one.
