@@ -41,8 +41,9 @@ func TestKubernetesLeavesAnOutageOfAllPodsAsNotesAndRunbookSay(t *testing.T) {
 
 	// The update stops at its first pod, but then the others restart too.
 	k.run(t, upgrade+wrongSetting)
-	k.run(t, "kubectl delete pods --all --now")
-	k.awaitOutput(t, "kubectl get pods --field-selector=status.phase=Running -o name | wc -l", "3")
+	k.run(t, "kubectl delete pods --all --now --wait=false") // kubectl may wait for a new pod with an old one's name
+	const countNew = `jq -c '[.items | map(select(.metadata.deletionTimestamp == null)) | length]'`
+	k.awaitOutput(t, "kubectl get pods --field-selector=status.phase=Running -o json | "+countNew, "[3]")
 	correct()
 	runbook, err := os.ReadFile("../docs/runbook.md")
 	require.NoError(t, err)

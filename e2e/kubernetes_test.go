@@ -172,7 +172,7 @@ func (r helmRelease) replaceZone(t *testing.T) {
 	found.report(t)
 
 	for _, pod := range lost {
-		r.run(t, "kubectl delete pvc/data-"+pod+" pod/"+pod)
+		r.run(t, "kubectl delete pvc/data-"+pod+" pod/"+pod+" --wait=false")
 	}
 	r.awaitRollout(t, "quorate", 6)
 	r.setsInAllZones(t)
