@@ -167,22 +167,41 @@ func TestABaseIsReadBeforeItsOverlay(t *testing.T) {
 	})
 }
 
-// The writer of the third part lags behind. A view has its samples from 50 to 200.
+// The writer of the sample at 50 lags behind. A view must not yield its later samples first.
 func TestAViewYieldsNoSampleBeforeOlderOnesInTheLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		parts := []replicas.LogPart{
-			{Next: 1, Stored: tsdbshard.TimeSpan{Min: 100, Max: 150}},
-			{Next: 2, Stored: tsdbshard.TimeSpan{Min: 140, Max: 200}},
-			{Next: 3, Batches: []wire.Batch{{Timestamps: []int64{50, 300}}}, End: true},
-			{Next: 3, End: true},
-		}
-		w := &world{log: func(after uint64) *replicas.LogPart { return new(parts[after]) }, file: func(quorate.ReplicaSetID) error { return nil }}
-		w.sets(set(10, 0, metasvc.ReplicaSetOpen))
-		w.follow(t, "0", func() {})
-		if want := "file 10 <nil> {50 200}; at 11/10:2; rows; at 11/10:3; "; w.notes != want {
-			t.Errorf("got  %s\nwant %s", w.notes, want)
-		}
-	})
+	batch := func(times ...int64) []wire.Batch { return []wire.Batch{{Timestamps: times}} }
+	stored := tsdbshard.TimeSpan{Min: 100, Max: 200}
+	for name, c := range map[string]struct {
+		parts []replicas.LogPart
+		want  string
+	}{
+		"in a later part": {
+			[]replicas.LogPart{
+				{Next: 1, Stored: tsdbshard.TimeSpan{Min: 100, Max: 150}},
+				{Next: 2, Stored: tsdbshard.TimeSpan{Min: 140, Max: 200}},
+				{Next: 3, Batches: batch(50, 300), End: true},
+				{Next: 3, End: true},
+			},
+			"file 10 <nil> {50 200}; at 11/10:2; rows; at 11/10:3; ",
+		},
+		"in the part that needs the view": {
+			[]replicas.LogPart{{Next: 1, Stored: stored, Batches: batch(50)}, {Next: 2, Batches: batch(60), End: true}, {Next: 2, End: true}},
+			"file 10 <nil> {50 200}; rows; at 11/10:1; rows; at 11/10:2; ",
+		},
+		"in the only part": {
+			[]replicas.LogPart{{Next: 1, Stored: stored, Batches: batch(50, 120), End: true}, {Next: 1, End: true}},
+			"file 10 <nil> {50 200}; rows; at 11/10:1; ",
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{log: func(after uint64) *replicas.LogPart { return new(c.parts[after]) }, file: func(quorate.ReplicaSetID) error { return nil }}
+			w.sets(set(10, 0, metasvc.ReplicaSetOpen))
+			w.follow(t, "0", func() {})
+			if w.notes != c.want {
+				t.Errorf("%s:\ngot  %s\nwant %s", name, w.notes, c.want)
+			}
+		})
+	}
 }
 
 func TestALostSetIsReported(t *testing.T) {

@@ -64,15 +64,15 @@ func (r *reader) read(ctx context.Context) error {
 //
 // A view also has the samples of later entries. If a sender lags behind the others, the times of
 // a part would yield its newer samples before its older ones, and a Prometheus would reject those.
-// So the times begin at the oldest sample in the rest of the log. Parts that follow each other and
-// need a view are joined, so that this is done once after a restart.
+// So the times begin at the oldest sample in this part and in the rest of the log. Parts that follow
+// each other and need a view are joined, so that this is done once after a restart.
 func (r *reader) next(ctx context.Context) (*replicas.LogPart, error) {
 	c := &r.run.config
 	part, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, r.index())
 	if err != nil || part.Stored.Empty() {
 		return part, err
 	}
-	times := part.Stored
+	times := tsdbshard.TimeSpan{Min: oldestOf(part), Max: part.Stored.Max}
 	for last := part; !last.End && !last.Sealed && times.Min > math.MinInt64; {
 		ahead, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, last.Next)
 		if err != nil {
