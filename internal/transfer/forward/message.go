@@ -12,7 +12,7 @@ import (
 
 // message is the content of one request. Each element has rows of one write, in the order of the
 // log. A forwarder that restarts reads the same writes again, so an endpoint has either all of an
-// element or nothing of it.
+// element or nothing of it, unless some of its samples have also come from files.
 type message []part
 
 // part has rows of one write. Prometheus' types would not do: those of 1.0 lack start timestamps, and those of 2.0
@@ -22,6 +22,7 @@ type part struct {
 	Metadata   []prompb.MetricMetadata
 }
 
+// timeSeries has floats or histograms once its part has ended. 2.0 allows only one kind in a TimeSeries.
 type timeSeries struct {
 	Labels     []prompb.Label
 	Samples    []floatSample
@@ -182,9 +183,6 @@ func (m message) version2(starts startForm) body {
 			r.Series(lset)
 			for _, s := range series.Samples {
 				r.Float(starts.of(s.Start, s.Timestamp), s.Timestamp, s.Value)
-			}
-			if len(series.Samples) > 0 && len(series.Histograms) > 0 {
-				r.Series(lset) // 2.0 allows only one kind in a TimeSeries
 			}
 			for _, h := range series.Histograms {
 				r.Histogram(starts.of(h.Start, h.Timestamp), h.Histogram)

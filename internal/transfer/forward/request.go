@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
@@ -108,14 +109,47 @@ func (r *request) end() {
 	if len(series)+len(r.metadata) == 0 {
 		return
 	}
+	mixed := false
 	for i := range series {
-		if s := &series[i]; len(s.Samples) > 1 || len(s.Histograms) > 1 {
+		s := &series[i]
+		mixed = mixed || len(s.Samples) > 0 && len(s.Histograms) > 0
+		if len(s.Samples) > 1 || len(s.Histograms) > 1 {
 			slices.SortStableFunc(s.Samples, func(a, b floatSample) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
 			slices.SortStableFunc(s.Histograms, func(a, b histogramSample) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
 		}
 	}
+	if mixed {
+		series = splitByKind(series)
+	}
 	r.done = append(r.done, part{Timeseries: series, Metadata: r.metadata})
 	r.metadata = nil
+}
+
+// splitByKind returns series of which each has only floats or only histograms, in order of time. A
+// receiver reads the floats of a series first, and would then reject its older histograms.
+func splitByKind(all []timeSeries) []timeSeries {
+	split := make([]timeSeries, 0, len(all)+1)
+	for _, s := range all {
+		for len(s.Samples) > 0 && len(s.Histograms) > 0 {
+			split = append(split, s.cutOldest())
+		}
+		split = append(split, s)
+	}
+	return split
+}
+
+// cutOldest removes and returns the samples before the first change of kind. The series has both kinds.
+func (s *timeSeries) cutOldest() timeSeries {
+	oldest := timeSeries{Labels: s.Labels}
+	firstFloat, firstHistogram := s.Samples[0].Timestamp, s.Histograms[0].Timestamp
+	if firstFloat <= firstHistogram {
+		n := sort.Search(len(s.Samples), func(i int) bool { return s.Samples[i].Timestamp > firstHistogram })
+		oldest.Samples, s.Samples = s.Samples[:n], s.Samples[n:]
+	} else {
+		n := sort.Search(len(s.Histograms), func(i int) bool { return s.Histograms[i].Timestamp >= firstFloat })
+		oldest.Histograms, s.Histograms = s.Histograms[:n], s.Histograms[n:]
+	}
+	return oldest
 }
 
 // count counts a row, and sends the message if it is full.

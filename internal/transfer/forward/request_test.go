@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -26,6 +27,32 @@ func scrape(rows int) *wire.Batch {
 		b.Timestamps, b.Values = append(b.Timestamps, 20), append(b.Values, float64(i))
 	}
 	return b
+}
+
+func TestASeriesThatChangesItsKindIsSentInOrderOfTime(t *testing.T) {
+	b := scrape(1)
+	b.Series, b.Timestamps, b.Values = slices.Repeat(b.Series, 3), []int64{20, 30, 50}, []float64{1, 2, 3}
+	b.HistogramSeries, b.HistogramTimestamps = b.Series, []int64{10, 40, 60}
+	b.Histograms = slices.Repeat([][]byte{wire.AppendHistogram(nil, tsdbutil.GenerateTestHistogram(1))}, 3)
+	var times []int64
+	send := func(sent message) error {
+		for _, s := range decode(t, bytes.NewReader(sent.version1().snappy)).Timeseries {
+			for _, f := range s.Samples { // a receiver reads these first
+				times = append(times, f.Timestamp)
+			}
+			for i := range s.Histograms {
+				times = append(times, s.Histograms[i].Timestamp)
+			}
+		}
+		return nil
+	}
+	r := request{maxRows: defaultSamplesPerSend}
+	if err := errors.Join(r.add(b, send), r.flush(send)); err != nil {
+		t.Fatal(err)
+	}
+	if want := []int64{10, 20, 30, 40, 50, 60}; !slices.Equal(times, want) {
+		t.Errorf("the samples come at %v, want %v", times, want)
+	}
 }
 
 func TestRequestsHaveAllRowsThatRelabellingKeeps(t *testing.T) {
