@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,6 +101,49 @@ func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 	tooLarge := responses(http.StatusRequestEntityTooLarge)
 	t.Logf("%d kills, %d samples acknowledged, %d in Prometheus, %d missing; %d requests had repeated samples, %d were too large",
 		kills, acked, found.samples, found.lost, responses(http.StatusBadRequest), tooLarge)
+}
+
+// Prometheus is down from before midnight until after it. If it then got a series' samples of the
+// new day first, it would reject the rest of the old day.
+func TestAForwarderToPrometheusMissesNothingOfAnOutageAcrossMidnight(t *testing.T) {
+	t.Parallel()
+	s, prometheus := startServer(t, killSettings), startReceiver(t)
+	var down atomic.Bool
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: prometheus})
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() {
+			http.Error(w, "down", http.StatusServiceUnavailable)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(endpoint.Close)
+	const ticksBefore = 200
+	l := newLoad(s.url("/api/v1/write"), 1, midnight().Add(-ticksBefore*tickMillis*time.Millisecond), "pear")
+	l.writers[0].every = 50 * time.Millisecond
+	awaitAll := func() {
+		testwait.Until(t, "all samples in Prometheus", every(time.Second, func() error {
+			if found := l.check(t, "http://"+prometheus); found.lost > 0 {
+				return fmt.Errorf("%d are missing", found.lost)
+			}
+			return nil
+		}))
+	}
+	l.during(t, func() { l.awaitRound(t) })
+	setForwarder(t, mustPost, s, "pear", endpoint.URL+"/api/v1/write")
+	awaitAll()
+
+	down.Store(true)
+	l.during(t, func() {
+		testwait.For(t, "samples of the new day", func() bool {
+			acked, _, _ := l.count()
+			return acked > (ticksBefore+20)*seriesPerWriter
+		})
+	})
+	down.Store(false)
+	awaitAll()
+	found := l.check(t, "http://"+prometheus)
+	found.report(t)
 }
 
 // noise returns 1600 bytes that differ from series to series.

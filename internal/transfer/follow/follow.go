@@ -1,10 +1,8 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -102,7 +100,10 @@ func isPlaced(tenant *metasvc.Tenant, policy quorate.PolicyID) bool {
 // context, or of kind NotFound if the tenant does not exist or was deleted.
 func Run(ctx context.Context, c Config, from Position, to Subscriber) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &run{config: c, to: to, end: cancel, position: from, readers: make(map[quorate.ReplicaSetID]*reader), news: make(chan struct{}, 1)}
+	r := &run{
+		config: c, to: to, end: cancel, position: from, news: make(chan struct{}, 1),
+		readers: make(map[quorate.ReplicaSetID]*reader), begun: make(map[quorate.ReplicaSetID]*progress),
+	}
 	defer r.background.Wait()
 	defer cancel(nil)
 	r.background.Go(func() { r.watch(ctx) })
@@ -141,6 +142,7 @@ type run struct {
 	mu       sync.Mutex
 	position Position
 	readers  map[quorate.ReplicaSetID]*reader // that run
+	begun    map[quorate.ReplicaSetID]*progress
 }
 
 // tell makes Run plan again.
@@ -162,6 +164,7 @@ func (r *run) watch(ctx context.Context) {
 func (r *run) plan(ctx context.Context, tenant *metasvc.Tenant, m *metasvc.Map) error {
 	r.mu.Lock()
 	gone, due := r.sort(tenant, m)
+	r.update(tenant, m)
 	r.start(ctx, due)
 	lost := slices.DeleteFunc(gone, func(set quorate.ReplicaSetID) bool { return r.isMerged(set, m) })
 	r.mu.Unlock()
@@ -213,7 +216,7 @@ func (r *run) sort(tenant *metasvc.Tenant, m *metasvc.Map) (gone []quorate.Repli
 			gone = append(gone, set.ID)
 			r.position = r.position.without(set.ID)
 		case placed && set.State != metasvc.ReplicaSetForming && !waits:
-			due = append(due, &reader{run: r, set: set, start: bucket.Range.Start})
+			due = append(due, &reader{run: r, set: set, progress: &progress{set: set.ID, times: timesOf(tenant, bucket), sealed: sealed}})
 		}
 	}
 	return gone, due
@@ -227,27 +230,6 @@ func (r *run) isMerged(set quorate.ReplicaSetID, m *metasvc.Map) bool {
 		// Overlays between the two may be gone, too.
 		return unread && index == 0 && (s.Base == set || s.Base > set && m.Set(s.Base) == nil)
 	})
-}
-
-// start starts those readers whose samples come next. The sets of a bucket wait until those
-// of earlier ones have been read up to the present. So the samples of a series come in order
-// of time if they were written so.
-func (r *run) start(ctx context.Context, due []*reader) {
-	behind := int64(math.MaxInt64)
-	for _, reader := range r.readers {
-		if !reader.current {
-			behind = min(behind, reader.start)
-		}
-	}
-	slices.SortStableFunc(due, func(a, b *reader) int { return cmp.Compare(a.start, b.start) })
-	for _, next := range due {
-		if next.start > behind {
-			return
-		}
-		behind = next.start
-		r.readers[next.set.ID] = next
-		r.background.Go(func() { r.finish(next, next.read(ctx)) })
-	}
 }
 
 // reached tells the subscriber the present position.

@@ -3,6 +3,7 @@ package follow
 import (
 	"context"
 	"math"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -18,13 +19,18 @@ import (
 
 // reader reads one set to its end.
 type reader struct {
-	run   *run
-	set   *metasvc.ReplicaSet // as of the start
-	start int64               // of its bucket
-
-	// current means that the set was read up to the present, or cannot be. Guarded by run.mu.
-	current bool
+	run      *run
+	set      *metasvc.ReplicaSet // as of the start
+	progress *progress
+	// failing is the time of the first failure since the last success, or zero.
+	failing time.Time
+	// views counts those that were opened since a part was last handed over.
+	views int
 }
+
+// trustedViews is how many views of one part count as a success as soon as they are open. A set
+// whose views keep breaking must not hold later buckets back for ever.
+const trustedViews = 3
 
 // read returns nil when the set is read to its end, or no longer exists, or has a file
 // instead of a log. Then run.plan decides what comes next.
@@ -32,26 +38,16 @@ func (r *reader) read(ctx context.Context) error {
 	if err := r.run.to.Begin(r.set); err != nil {
 		return err
 	}
-	if r.set.State == metasvc.ReplicaSetSealed {
-		return r.readFile(ctx)
-	}
 	for ctx.Err() == nil {
-		part, err := r.next(ctx)
+		part, refused, err := r.handOver(ctx)
+		if refused {
+			return err
+		}
 		if err != nil {
 			if over := r.failed(ctx, err); over {
 				return nil
 			}
 			continue
-		}
-		if !part.Stored.Empty() {
-			if done, err := r.stored(ctx, part.Stored); err != nil || !done {
-				return err
-			}
-		}
-		if len(part.Batches) > 0 {
-			if err := r.run.to.Rows(ctx, part.Batches); err != nil {
-				return err
-			}
 		}
 		if err := r.reached(part.Next, part.End, part.Sealed); err != nil || part.Sealed {
 			return err
@@ -60,21 +56,58 @@ func (r *reader) read(ctx context.Context) error {
 	return nil
 }
 
-// next returns the next part of the log.
+// handOver gives the next part to the subscriber. refused reports whether the error is the
+// subscriber's. After any other, the part must be read anew, because its view may need other times.
+func (r *reader) handOver(ctx context.Context) (part *replicas.LogPart, refused bool, err error) {
+	if part, err = r.next(ctx); err != nil {
+		return nil, false, err
+	}
+	if !part.Stored.Empty() {
+		if refused, err = r.stored(ctx, part.Stored); err != nil {
+			return nil, refused, err
+		}
+	}
+	r.succeeded()
+	r.views = 0
+	if len(part.Batches) > 0 {
+		err = r.run.to.Rows(ctx, part.Batches)
+	}
+	return part, err != nil, err
+}
+
+// next returns the next part, once it is its turn. The only part of a sealed set is its file.
+func (r *reader) next(ctx context.Context) (*replicas.LogPart, error) {
+	if r.set.State == metasvc.ReplicaSetSealed {
+		all := tsdbshard.TimeSpan{Min: math.MinInt64, Max: math.MaxInt64}
+		return &replicas.LogPart{Next: r.set.Sealed.Index, Stored: all, End: true, Sealed: true}, r.run.awaitTurn(ctx, r.progress)
+	}
+	part, err := r.readLog(ctx, r.index())
+	if err != nil || !hasRows(part) {
+		return part, err
+	}
+	if err := r.run.awaitTurn(ctx, r.progress); err != nil || part.Stored.Empty() {
+		return part, err
+	}
+	return r.widenView(ctx, part)
+}
+
+func hasRows(part *replicas.LogPart) bool { return len(part.Batches) > 0 || !part.Stored.Empty() }
+
+func (r *reader) readLog(ctx context.Context, after uint64) (*replicas.LogPart, error) {
+	return r.run.config.Source.ReadLog(ctx, r.run.config.Tenant, r.set.ID, after)
+}
+
+// widenView returns a part that needs a view, with the times that the view must have.
 //
 // A view also has the samples of later entries. If a sender lags behind the others, the times of
 // a part would yield its newer samples before its older ones, and a Prometheus would reject those.
 // So the times begin at the oldest sample in this part and in the rest of the log. Parts that follow
 // each other and need a view are joined, so that this is done once after a restart.
-func (r *reader) next(ctx context.Context) (*replicas.LogPart, error) {
-	c := &r.run.config
-	part, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, r.index())
-	if err != nil || part.Stored.Empty() {
-		return part, err
-	}
+func (r *reader) widenView(ctx context.Context, part *replicas.LogPart) (*replicas.LogPart, error) {
 	times := tsdbshard.TimeSpan{Min: oldestOf(part), Max: part.Stored.Max}
-	for last := part; !last.End && !last.Sealed && times.Min > math.MinInt64; {
-		ahead, err := c.Source.ReadLog(ctx, c.Tenant, r.set.ID, last.Next)
+	// The log may have grown while the part waited for its turn, even if it was the last.
+	for last, ended := part, part.Sealed; !ended && times.Min > math.MinInt64; ended = last.End || last.Sealed {
+		ahead, err := r.readLog(ctx, last.Next)
 		if err != nil {
 			return nil, err
 		}
@@ -100,15 +133,6 @@ func oldestOf(part *replicas.LogPart) int64 {
 	return oldest
 }
 
-// readFile reads a sealed set.
-func (r *reader) readFile(ctx context.Context) error {
-	done, err := r.stored(ctx, tsdbshard.TimeSpan{Min: math.MinInt64, Max: math.MaxInt64})
-	if err != nil || !done {
-		return err
-	}
-	return r.reached(r.set.Sealed.Index, true, true)
-}
-
 func (r *reader) index() uint64 {
 	r.run.mu.Lock()
 	defer r.run.mu.Unlock()
@@ -129,10 +153,11 @@ func (r *reader) note(index uint64, current, end bool) bool {
 	run := r.run
 	run.mu.Lock()
 	defer run.mu.Unlock()
-	if current && !r.current {
-		r.current = true
+	if current && !r.progress.current {
+		r.progress.current = true
 		run.tell() // later sets may have waited for this one
 	}
+	r.progress.wake()
 	before, _ := run.position.index(r.set.ID)
 	switch {
 	case end:
@@ -145,6 +170,14 @@ func (r *reader) note(index uint64, current, end bool) bool {
 	return true
 }
 
+// succeeded notes that the set can be read.
+func (r *reader) succeeded() {
+	if !r.failing.IsZero() {
+		r.failing = time.Time{}
+		r.run.setUnreadable(r.progress, false)
+	}
+}
+
 // failed waits after an error. It reports whether the set has changed so much that it must be
 // read in another way.
 func (r *reader) failed(ctx context.Context, err error) (over bool) {
@@ -152,12 +185,10 @@ func (r *reader) failed(ctx context.Context, err error) (over bool) {
 		return true
 	}
 	r.run.config.Logger.Debug("a set cannot be followed at the moment", "set", r.set.ID, "err", err)
-	r.run.mu.Lock()
-	if !r.current {
-		r.current = true // fresh samples of other sets do not wait for it
-		r.run.tell()
+	if r.failing.IsZero() {
+		r.failing = time.Now()
 	}
-	r.run.mu.Unlock()
+	r.run.setUnreadable(r.progress, time.Since(r.failing) >= patience)
 	m, err := r.run.config.Metadata.AwaitMap(ctx, nil)
 	if err != nil {
 		return true
@@ -171,30 +202,21 @@ func (r *reader) failed(ctx context.Context, err error) (over bool) {
 // batchRows is the number of stored samples that are handed over at a time.
 const batchRows = 5000
 
-// stored hands over the stored samples of a time range. It returns false if they cannot be
-// read, which may be different later.
-func (r *reader) stored(ctx context.Context, times tsdbshard.TimeSpan) (done bool, err error) {
-	for {
-		refused, err := r.tryStored(ctx, times)
-		if err == nil {
-			return true, nil
-		}
-		if refused || ctx.Err() != nil {
-			return false, err
-		}
-		if over := r.failed(ctx, err); over {
-			return false, nil
-		}
-	}
-}
-
-// tryStored also reports whether the error is that of the subscriber.
-func (r *reader) tryStored(ctx context.Context, times tsdbshard.TimeSpan) (refused bool, err error) {
+// stored hands over the stored samples of a time range. It also reports whether the error is that
+// of the subscriber.
+func (r *reader) stored(ctx context.Context, times tsdbshard.TimeSpan) (refused bool, err error) {
 	q, err := r.run.config.Source.ReadSet(ctx, r.run.config.Tenant, r.set.ID, times)
 	if err != nil {
 		return false, err
 	}
 	defer q.Close() //nolint:errcheck // all data has been read
+	if r.views++; r.views <= trustedViews {
+		r.succeeded()
+	}
+	// The view also has what was written while the part waited for its turn.
+	if err := r.run.awaitTurn(ctx, r.progress); err != nil {
+		return false, err
+	}
 	rows := storedRows{tenant: r.run.config.Tenant}
 	rows.batch.Reset(rows.tenant, 0)
 	all := labels.MustNewMatcher(labels.MatchRegexp, labels.MetricName, ".*")
