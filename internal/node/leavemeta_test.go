@@ -73,15 +73,16 @@ func TestADrainedNodeWithAMetadataReplicaGoesOn(t *testing.T) {
 		return leaves.meta.Group() == nil && leaves.meta.Controller() == nil
 	})
 	testwait.For(t, "its samples to have moved", func() bool { return len(leaves.replicas.Sets()) == 0 })
-	id, _, err := identity.Read(leaves.settings.DataDir)
-	if err != nil || id.MetaReplica != 0 {
-		t.Errorf("its identity is %+v, %v", id, err)
-	}
 	dir := fmt.Sprint("0-", group.Replica())
 	testwait.For(t, "its metadata replica to be in the trash", func() bool {
 		_, err := os.Stat(filepath.Join(leaves.settings.DataDir, identity.RaftDir, dir))
 		return os.IsNotExist(err)
 	})
+	// The node forgets the replica after it has closed it, and before it moves its files.
+	id, _, err := identity.Read(leaves.settings.DataDir)
+	if err != nil || id.MetaReplica != 0 {
+		t.Errorf("its identity is %+v, %v", id, err)
+	}
 	if status, text := leaves.client().Write(t, "", metricM, sampleAt(testserver.Now())); status != http.StatusNoContent {
 		t.Errorf("a write at the drained node got %d %s", status, text)
 	}
