@@ -13,14 +13,9 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-const (
-	// patience is how long later buckets wait for a set that fails. It outlasts a restart, an
-	// election and a broken link.
-	patience = 20 * time.Second
-	// askEvery is the least time between two questions for the end of a log. One answer serves all
-	// readers that wait.
-	askEvery = 100 * time.Millisecond
-)
+// patience is how long later buckets wait for a set that fails. It outlasts a restart, an election
+// and a broken link.
+const patience = 20 * time.Second
 
 // progress is what later buckets need to know of a set whose reading has begun. They wait for it, so
 // that the samples of a series come in order of time if they were written so. It outlasts a reader
@@ -34,12 +29,7 @@ type progress struct {
 	// unreadable means that its reads have failed for longer than patience.
 	unreadable bool
 
-	// end is the log's last index as of the time asked. Somebody needs it as of the time wanted.
-	end           uint64
-	asked, wanted time.Time
-	// asking means that askForEnd runs, and silent that it has failed for longer than patience.
-	asking, silent bool
-
+	end     logEnd
 	changed chan struct{} // is closed by wake; nil if nobody waits
 }
 
@@ -50,6 +40,9 @@ func (p *progress) wake() {
 		p.changed = nil
 	}
 }
+
+// hasFailed reports whether the set has failed for longer than patience. The end of a sealed set's log does not matter.
+func (p *progress) hasFailed() bool { return p.unreadable || p.end.silent && !p.sealed }
 
 // precedes reports whether a set's times come right before those of another. Still earlier sets
 // hold the other back only through this one, so an import of history does not delay current samples.
@@ -128,83 +121,64 @@ func (r *run) setUnreadable(p *progress, unreadable bool) {
 // was written to the bucket before by now. Both buckets have readers when the later one's time
 // begins, and a slow subscriber would otherwise get its samples while the earlier one has a backlog.
 func (r *run) awaitTurn(ctx context.Context, of *progress) error {
-	read := time.Now()
-	for _, earlier := range r.askPredecessors(ctx, of, read) {
-		end := uint64(replicas.LogEnd) // until it is known
-		for changed := r.holdsBack(earlier, of, read, &end); changed != nil; changed = r.holdsBack(earlier, of, read, &end) {
-			if err := waiting.On(ctx, changed); err != nil {
-				return err
-			}
+	for _, w := range r.waitsOf(ctx, of) {
+		if err := r.await(ctx, &w); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// askPredecessors returns the sets that precede one, and asks where their logs end as of a time.
-func (r *run) askPredecessors(ctx context.Context, of *progress, read time.Time) (earlier []*progress) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, p := range r.begun {
-		if !p.precedes(of) {
-			continue
-		}
-		earlier = append(earlier, p)
-		if read.After(p.wanted) {
-			p.wanted = read
-		}
-		if !p.asking && !p.sealed {
-			p.asking = true
-			r.background.Go(func() { r.askForEnd(ctx, p) })
-		}
-	}
-	return earlier
+// wait is the wait of a set's rows for one earlier set.
+type wait struct {
+	later, earlier *progress
+	// read is when the rows were read, and until the earlier log's last index as of then.
+	read  time.Time
+	until uint64
 }
 
-// holdsBack returns nil if a reader need not wait for an earlier set any more, and else a channel
-// that is closed when that may have changed. It lowers end to the index that the set must reach, so
-// that later writes to the set do not prolong the wait.
-func (r *run) holdsBack(earlier, of *progress, read time.Time, end *uint64) <-chan struct{} {
+// waitsOf returns a wait for each set that precedes one, and asks where their logs end now.
+func (r *run) waitsOf(ctx context.Context, later *progress) (waits []wait) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !earlier.asked.Before(read) {
-		*end = min(*end, earlier.end)
+	now := time.Now()
+	for _, p := range r.begun {
+		if p.precedes(later) {
+			waits = append(waits, wait{later: later, earlier: p, read: now, until: replicas.LogEnd})
+			r.wantEnd(ctx, p, now)
+		}
+	}
+	return waits
+}
+
+func (r *run) await(ctx context.Context, w *wait) error {
+	for {
+		changed := r.holdsBack(w)
+		if changed == nil {
+			return nil
+		}
+		if err := waiting.On(ctx, changed); err != nil {
+			return err
+		}
+	}
+}
+
+// holdsBack returns nil if a wait is over, and else a channel that is closed when that may have
+// changed. It keeps the first answer about the log's end, so that later writes do not prolong the wait.
+func (r *run) holdsBack(w *wait) <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	earlier := w.earlier
+	if !earlier.end.asked.Before(w.read) {
+		w.until = min(w.until, earlier.end.index)
 	}
 	index, unread := r.position.index(earlier.set)
-	done := !unread || index >= *end || r.begun[earlier.set] != earlier
-	failed := earlier.unreadable || earlier.silent && !earlier.sealed
-	if done || failed || !earlier.precedes(of) {
+	done := !unread || index >= w.until || r.begun[earlier.set] != earlier
+	if done || earlier.hasFailed() || !earlier.precedes(w.later) {
 		return nil
 	}
 	if earlier.changed == nil {
 		earlier.changed = make(chan struct{})
 	}
 	return earlier.changed
-}
-
-// askForEnd asks for the end of a set's log, for as long as somebody needs a newer answer.
-func (r *run) askForEnd(ctx context.Context, p *progress) {
-	for answered := time.Now(); r.goesOnAsking(p); {
-		asked := time.Now()
-		attempt, cancel := context.WithTimeout(ctx, patience/4)
-		end, err := r.config.Source.ReadLog(attempt, r.config.Tenant, p.set, replicas.LogEnd)
-		cancel()
-		r.mu.Lock()
-		if err == nil {
-			p.end, p.asked, answered = end.Next, asked, time.Now()
-		}
-		p.silent = time.Since(answered) >= patience
-		p.wake()
-		r.mu.Unlock()
-		if waiting.For(ctx, askEvery) != nil {
-			return
-		}
-	}
-}
-
-// goesOnAsking reports whether the end of a log is still needed, and notes that.
-func (r *run) goesOnAsking(p *progress) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	p.asking = p.wanted.After(p.asked) && !p.sealed && r.begun[p.set] == p
-	return p.asking
 }

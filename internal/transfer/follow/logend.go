@@ -1,0 +1,59 @@
+package follow
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/replicas"
+)
+
+// askEvery is the least time between two questions for the end of a log. One answer serves all
+// readers that wait.
+const askEvery = 100 * time.Millisecond
+
+// logEnd is what is known of the end of a set's log. It is guarded by run.mu.
+type logEnd struct {
+	// index is the log's last one as of the time asked. Somebody needs it as of the time wanted.
+	index         uint64
+	asked, wanted time.Time
+	// asking means that askForEnd runs, and silent that it has failed for longer than patience.
+	asking, silent bool
+}
+
+// wantEnd has somebody ask where a set's log ends now. The caller holds mu.
+func (r *run) wantEnd(ctx context.Context, p *progress, now time.Time) {
+	p.end.wanted = now
+	if !p.end.asking && !p.sealed {
+		p.end.asking = true
+		r.background.Go(func() { r.askForEnd(ctx, p) })
+	}
+}
+
+// askForEnd asks for the end of a set's log, for as long as somebody needs a newer answer.
+func (r *run) askForEnd(ctx context.Context, p *progress) {
+	for answered := time.Now(); r.goesOnAsking(p); {
+		asked := time.Now()
+		attempt, cancel := context.WithTimeout(ctx, patience/4)
+		end, err := r.config.Source.ReadLog(attempt, r.config.Tenant, p.set, replicas.LogEnd)
+		cancel()
+		r.mu.Lock()
+		if err == nil {
+			p.end.index, p.end.asked, answered = end.Next, asked, time.Now()
+		}
+		p.end.silent = time.Since(answered) >= patience
+		p.wake()
+		r.mu.Unlock()
+		if waiting.For(ctx, askEvery) != nil {
+			return
+		}
+	}
+}
+
+// goesOnAsking reports whether the end of a log is still needed, and notes that.
+func (r *run) goesOnAsking(p *progress) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p.end.asking = p.end.wanted.After(p.end.asked) && !p.sealed && r.begun[p.set] == p
+	return p.end.asking
+}
