@@ -38,10 +38,14 @@ func (r *run) askForEnd(ctx context.Context, p *progress) {
 		end, err := r.config.Source.ReadLog(attempt, r.config.Tenant, p.set, replicas.LogEnd)
 		cancel()
 		r.mu.Lock()
-		if err == nil {
-			p.end.index, p.end.asked, answered = end.Next, asked, time.Now()
+		switch {
+		case err == nil:
+			answered = time.Now()
+			p.end.index, p.end.asked, p.end.silent = end.Next, asked, false
+		case time.Since(answered) >= patience && !p.sealed:
+			r.warnOnce(p, err)
+			p.end.silent = true
 		}
-		p.end.silent = time.Since(answered) >= patience
 		p.wake()
 		r.mu.Unlock()
 		if waiting.For(ctx, askEvery) != nil {

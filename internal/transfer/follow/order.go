@@ -107,13 +107,29 @@ func (r *run) start(ctx context.Context, due []*reader) {
 	}
 }
 
-// setUnreadable notes whether later buckets have stopped waiting for a set.
-func (r *run) setUnreadable(p *progress, unreadable bool) {
+// noteFailure notes that the reads of a set have failed since a time.
+func (r *run) noteFailure(p *progress, since time.Time, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p.unreadable != unreadable {
-		p.unreadable = unreadable
+	if !p.unreadable && time.Since(since) >= patience {
+		r.warnOnce(p, err)
+		p.unreadable = true
 		r.tell() // plan wakes and starts the others
+	}
+}
+
+// noteRecovery notes that a set can be read again after a failure.
+func (r *run) noteRecovery(p *progress) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p.unreadable = false
+}
+
+// warnOnce is called before a set is marked as failed. The caller holds mu.
+func (r *run) warnOnce(p *progress, err error) {
+	if !p.hasFailed() {
+		r.config.Logger.Warn("a set cannot be followed, so samples of later buckets may be sent before its own",
+			"set", p.set, "tenant_id", r.config.Tenant, "err", err)
 	}
 }
 

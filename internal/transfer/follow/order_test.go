@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -48,7 +49,7 @@ func followDays(t *testing.T, prepare, test func(*days)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var run sync.WaitGroup
 		run.Go(func() {
-			_ = Run(ctx, Config{Source: d, Metadata: d, Logger: slog.New(slog.DiscardHandler)}, Position{}, d)
+			_ = Run(ctx, Config{Source: d, Metadata: d, Logger: slog.New(slog.NewTextHandler(d, nil))}, Position{}, d)
 		})
 		test(d)
 		cancel()
@@ -150,6 +151,9 @@ func (d *days) Rows(ctx context.Context, rows []wire.Batch) error {
 	return nil
 }
 
+// Write takes the log.
+func (d *days) Write(line []byte) (int, error) { return len(line), d.note("%s", line) }
+
 // expect checks what the subscriber has after a while.
 func (d *days) expect(t *testing.T, after time.Duration, want ...int64) {
 	t.Helper()
@@ -235,6 +239,27 @@ func TestASetThatFailsForLongHoldsNothingBack(t *testing.T) {
 		d.change(func() { d.down = false })
 		d.expect(t, time.Second, 200, 201, 199, 198, 202)
 	})
+}
+
+func TestEachLongFailureOfASetIsLoggedOnce(t *testing.T) {
+	// While the subscriber is down, the reader is blocked, and only the questions for the log's end fail.
+	for _, down := range []bool{false, true} {
+		followIdleDays(t, func(d *days) {
+			for i, lasts := range []time.Duration{patience / 2, 5 * patience, 2 * patience} {
+				d.change(func() { d.down = down })
+				d.write(time.Second, 199)
+				d.change(func() { d.failing[1] = true })
+				d.write(lasts, 200)
+				d.change(func() { d.failing[1], d.down = false, false })
+				pass(5 * time.Second)
+				d.change(func() {
+					if got := strings.Count(d.notes, errNoLeader.Error()); got != i {
+						t.Errorf("after a failure of %v, the log has %d warnings, want %d: %s", lasts, got, i, d.notes)
+					}
+				})
+			}
+		})
+	}
 }
 
 func TestAViewWaitsForWhatWasWrittenUntilItWasOpen(t *testing.T) {

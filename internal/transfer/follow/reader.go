@@ -174,7 +174,7 @@ func (r *reader) note(index uint64, current, end bool) bool {
 func (r *reader) succeeded() {
 	if !r.failing.IsZero() {
 		r.failing = time.Time{}
-		r.run.setUnreadable(r.progress, false)
+		r.run.noteRecovery(r.progress)
 	}
 }
 
@@ -188,7 +188,7 @@ func (r *reader) failed(ctx context.Context, err error) (over bool) {
 	if r.failing.IsZero() {
 		r.failing = time.Now()
 	}
-	r.run.setUnreadable(r.progress, time.Since(r.failing) >= patience)
+	r.run.noteFailure(r.progress, r.failing, err)
 	m, err := r.run.config.Metadata.AwaitMap(ctx, nil)
 	if err != nil {
 		return true
