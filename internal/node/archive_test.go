@@ -477,6 +477,7 @@ func TestProtocol41ADamagedColdFileIsReadAsFarAsItCanBeAndStopsNoPoint(t *testin
 	write(t, n, "acme", s.clock.Now().Add(-3*day), fourJobs...)
 	n.client().Seal(t, s.clock.Now().Add(-3*day), nil)
 	awaitSealedFiles(t, 0, n)
+	backUp(t, n, "whole") // a day may be cold before a point names its file
 	require.NoError(t, n.Close())
 	object := s.objects(withoutTrash(t, n), "sets/*/*.qblock")[0]
 	whole, err := os.ReadFile(object)

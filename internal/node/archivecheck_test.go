@@ -242,3 +242,34 @@ func TestARestoredClusterFollowsItsFolderAndSaysWhatStaysThere(t *testing.T) {
 	awaitAllRight(t, n)
 	require.Len(t, s.objects(n, "sets/*/*.qblock"), 1)
 }
+
+func TestProtocol44AColdFileThatIsLostBeforeAPointNamesItKeepsPointsBehind(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Buckets.LocalFor, settings.Buckets.Shards = time.Hour, 1
+	n := s.start(settings)[0]
+	backUp(t, n, "before")
+	s.store.Set(faultstore.Faults{Fail: 1, Only: ".qpoint"})
+	s.clock.Move(time.Second)
+	written := s.clock.Now()
+	write(t, n, "acme", written.Add(-3*day), fourJobs...)
+	n.client().Seal(t, written.Add(-3*day), nil)
+	awaitSealedFiles(t, 0, n)
+	require.NoError(t, n.Close())
+	flipByte(t, s.objects(withoutTrash(t, n), "sets/*/*.qblock")[0])
+
+	n = s.start(settings)[0]
+	testwait.For(t, "the damage to be known", func() bool {
+		n.client().Request(t, http.MethodGet, n.exportPath(), nil, "X-Scope-OrgID", "acme")
+		return len(n.replicas.Damaged()) == 1 && archive.Count(n.meta.Client.Map()).Waiting.Sets == 1
+	})
+	require.NoError(t, n.Close()) // or a round from before the damage could still write its point
+	s.store.Set(faultstore.Faults{})
+	n = s.start(settings)[0]
+	awaitProblem(t, n, "archive/lost", true)
+	var status admin.ArchiveStatus
+	n.client().Operate(t, http.MethodGet, "archive", &status)
+	require.NotZero(t, status.Rounds.Through)
+	require.Less(t, status.Rounds.Through, written)
+}
