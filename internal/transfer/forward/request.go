@@ -47,33 +47,8 @@ func (r *request) add(rows *wire.Batch, send func(message) error) error {
 		}
 	}
 	r.begin(rows)
-	for i, of := range rows.Series {
-		if s := r.seriesOf(rows, of); s != nil {
-			r.addSample(s, floatSample{follow.StartOf(rows.StartTimestamps, i), rows.Timestamps[i], rows.Values[i]})
-			if err := r.count(rows, send); err != nil {
-				return err
-			}
-		}
-	}
-	for i, of := range rows.HistogramSeries {
-		s := r.seriesOf(rows, of)
-		if s == nil {
-			continue
-		}
-		h, fh, err := wire.DecodeHistogram(rows.Histograms[i])
-		if err != nil {
-			return fmt.Errorf("histogram %d: %w", i, err)
-		}
-		sample := histogramSample{Start: follow.StartOf(rows.HistogramStartTimestamps, i)}
-		if h != nil {
-			sample.Histogram = prompb.FromIntHistogram(rows.HistogramTimestamps[i], h)
-		} else {
-			sample.Histogram = prompb.FromFloatHistogram(rows.HistogramTimestamps[i], fh)
-		}
-		s.Histograms = append(s.Histograms, sample)
-		if err := r.count(rows, send); err != nil {
-			return err
-		}
+	if err := r.addSamples(rows, send); err != nil {
+		return err
 	}
 	for i, of := range rows.ExemplarSeries {
 		if s := r.seriesOf(rows, of); s != nil {
@@ -95,6 +70,74 @@ func (r *request) add(rows *wire.Batch, send func(message) error) error {
 	}
 	r.end()
 	return nil
+}
+
+// addSamples adds the floats and histograms of a batch. The method end sorts only what is in one
+// message, so a batch with both kinds is sorted here if it needs several.
+func (r *request) addSamples(rows *wire.Batch, send func(message) error) error {
+	floats, histograms := len(rows.Series), len(rows.HistogramSeries)
+	var order []int
+	if mixed := floats > 0 && histograms > 0; mixed && floats+histograms > r.maxRows {
+		order = bySeriesAndTime(rows)
+	}
+	for i := range floats + histograms {
+		if order != nil {
+			i = order[i]
+		}
+		var err error
+		if i < floats {
+			err = r.addFloat(rows, i, send)
+		} else {
+			err = r.addHistogram(rows, i-floats, send)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bySeriesAndTime returns the numbers of a batch's samples in that order. Those of the histograms
+// follow those of the floats.
+func bySeriesAndTime(rows *wire.Batch) []int {
+	series := slices.Concat(rows.Series, rows.HistogramSeries)
+	times := slices.Concat(rows.Timestamps, rows.HistogramTimestamps)
+	order := make([]int, len(series))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int {
+		return cmp.Or(cmp.Compare(series[a], series[b]), cmp.Compare(times[a], times[b]), cmp.Compare(a, b))
+	})
+	return order
+}
+
+func (r *request) addFloat(rows *wire.Batch, i int, send func(message) error) error {
+	s := r.seriesOf(rows, rows.Series[i])
+	if s == nil {
+		return nil
+	}
+	r.appendFloat(s, floatSample{follow.StartOf(rows.StartTimestamps, i), rows.Timestamps[i], rows.Values[i]})
+	return r.count(rows, send)
+}
+
+func (r *request) addHistogram(rows *wire.Batch, i int, send func(message) error) error {
+	s := r.seriesOf(rows, rows.HistogramSeries[i])
+	if s == nil {
+		return nil
+	}
+	h, fh, err := wire.DecodeHistogram(rows.Histograms[i])
+	if err != nil {
+		return fmt.Errorf("histogram %d: %w", i, err)
+	}
+	sample := histogramSample{Start: follow.StartOf(rows.HistogramStartTimestamps, i)}
+	if h != nil {
+		sample.Histogram = prompb.FromIntHistogram(rows.HistogramTimestamps[i], h)
+	} else {
+		sample.Histogram = prompb.FromFloatHistogram(rows.HistogramTimestamps[i], fh)
+	}
+	s.Histograms = append(s.Histograms, sample)
+	return r.count(rows, send)
 }
 
 // begin forgets the series of the batch before.
@@ -163,7 +206,7 @@ func (r *request) count(rows *wire.Batch, send func(message) error) error {
 	return err
 }
 
-func (r *request) addSample(to *timeSeries, sample floatSample) {
+func (r *request) appendFloat(to *timeSeries, sample floatSample) {
 	if to.Samples != nil {
 		to.Samples = append(to.Samples, sample)
 		return

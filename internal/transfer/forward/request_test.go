@@ -46,12 +46,15 @@ func TestASeriesThatChangesItsKindIsSentInOrderOfTime(t *testing.T) {
 		}
 		return nil
 	}
-	r := request{maxRows: defaultSamplesPerSend}
-	if err := errors.Join(r.add(b, send), r.flush(send)); err != nil {
-		t.Fatal(err)
-	}
-	if want := []int64{10, 20, 30, 40, 50, 60}; !slices.Equal(times, want) {
-		t.Errorf("the samples come at %v, want %v", times, want)
+	for maxRows := 1; maxRows <= 7; maxRows++ {
+		times = nil
+		r := request{maxRows: maxRows}
+		if err := errors.Join(r.add(b, send), r.flush(send)); err != nil {
+			t.Fatal(err)
+		}
+		if want := []int64{10, 20, 30, 40, 50, 60}; !slices.Equal(times, want) {
+			t.Errorf("with %d samples a request, they come at %v, want %v", maxRows, times, want)
+		}
 	}
 }
 
