@@ -28,6 +28,8 @@ type progress struct {
 	current bool
 	// unreadable means that its reads have failed for longer than patience.
 	unreadable bool
+	// recovered is when it could last be read again after a failure, or zero.
+	recovered time.Time
 
 	end     logEnd
 	changed chan struct{} // is closed by wake; nil if nobody waits
@@ -114,15 +116,16 @@ func (r *run) noteFailure(p *progress, since time.Time, err error) {
 	if !p.unreadable && time.Since(since) >= patience {
 		r.warnOnce(p, err)
 		p.unreadable = true
-		r.tell() // plan wakes and starts the others
+		r.tell() // plan starts the others
 	}
+	p.wake() // the patience of a set that has recovered may be over
 }
 
 // noteRecovery notes that a set can be read again after a failure.
 func (r *run) noteRecovery(p *progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p.unreadable = false
+	p.unreadable, p.recovered = false, time.Now()
 }
 
 // warnOnce is called before a set is marked as failed. The caller holds mu.
@@ -190,7 +193,9 @@ func (r *run) holdsBack(w *wait) <-chan struct{} {
 	}
 	index, unread := r.position.index(earlier.set)
 	done := !unread || index >= w.until || r.begun[earlier.set] != earlier
-	if done || earlier.hasFailed() || !earlier.precedes(w.later) {
+	// Sets often fail together, and the later one may be the first to recover.
+	givenUp := earlier.hasFailed() && time.Since(w.later.recovered) >= patience
+	if done || givenUp || !earlier.precedes(w.later) {
 		return nil
 	}
 	if earlier.changed == nil {

@@ -241,6 +241,50 @@ func TestASetThatFailsForLongHoldsNothingBack(t *testing.T) {
 	})
 }
 
+// followAfterAnOutage runs a test once the sets 1 and 2 have failed for long, and only set 2 is back.
+func followAfterAnOutage(t *testing.T, backlog []int64, test func(*days)) {
+	followIdleDays(t, func(d *days) {
+		d.change(func() { d.failing[1], d.failing[2] = true, true })
+		d.write(0, backlog...)
+		pass(3 * patience)
+		d.change(func() { d.failing[2] = false })
+		test(d)
+	})
+}
+
+func TestASetThatRecoversFirstWaitsForTheEarlierOne(t *testing.T) {
+	for _, c := range []struct{ before, after []int64 }{
+		{before: []int64{198, 199, 200}},
+		{before: []int64{198, 199}, after: []int64{200}},
+	} {
+		followAfterAnOutage(t, c.before, func(d *days) {
+			pass(patience / 4)
+			d.write(0, c.after...)
+			d.expect(t, patience/4)
+			d.change(func() { d.failing[1] = false })
+			d.expect(t, 5*time.Second, 198, 199, 200)
+		})
+	}
+}
+
+func TestASetThatRecoversAloneWaitsOnceForEachFailure(t *testing.T) {
+	for _, sealed := range []quorate.ReplicaSetID{0, 1} {
+		followAfterAnOutage(t, []int64{199, 200}, func(d *days) {
+			d.change(func() { d.closed = sealed })
+			d.seal(sealed)
+			d.expect(t, patience+5*time.Second, 200)
+
+			d.change(func() { d.failing[2] = true })
+			pass(2 * time.Second)
+			d.change(func() { d.failing[2] = false })
+			d.write(0, 201)
+			d.expect(t, patience+5*time.Second, 200, 201)
+			d.write(0, 202)
+			d.expect(t, 2*requestTime, 200, 201, 202)
+		})
+	}
+}
+
 func TestEachLongFailureOfASetIsLoggedOnce(t *testing.T) {
 	// While the subscriber is down, the reader is blocked, and only the questions for the log's end fail.
 	for _, down := range []bool{false, true} {

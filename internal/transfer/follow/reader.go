@@ -85,6 +85,9 @@ func (r *reader) next(ctx context.Context) (*replicas.LogPart, error) {
 	if err != nil || !hasRows(part) {
 		return part, err
 	}
+	if part.Stored.Empty() { // a view may still fail
+		r.succeeded()
+	}
 	if err := r.run.awaitTurn(ctx, r.progress); err != nil || part.Stored.Empty() {
 		return part, err
 	}
