@@ -7,12 +7,25 @@ import (
 	"slices"
 )
 
-var decimalComma = regexp.MustCompile(`\d,\d+([^.\d]|$)`)
+var (
+	decimalComma     = regexp.MustCompile(`\d,\d+([^.\d]|$)`)
+	decimalCommaCell = regexp.MustCompile(`^ *[-+]?\d+,\d+ *$`)
+)
 
 // mayHaveDecimalComma reports whether a comma in a line may belong to a number instead of separating
 // cells. A quote after a comma shows that commas do separate them.
 func mayHaveDecimalComma(line []byte) bool {
 	return decimalComma.Match(line) && !bytes.Contains(line, []byte(`,"`))
+}
+
+// hasDecimalCommaCell reports whether a whole cell of a line is a number such as 3,5, by a separator.
+func hasDecimalCommaCell(line []byte, separator byte) bool {
+	for cell := range bytes.SplitSeq(line, []byte{separator}) {
+		if decimalCommaCell.Match(cell) {
+			return true
+		}
+	}
+	return false
 }
 
 // rivalSeparator returns the separator that a file may have although one of its lines is data only
@@ -59,8 +72,10 @@ func (h *csvHead) separatorsOf(row []byte, rival byte) []byte {
 	}
 	row = bytes.TrimSuffix(row, []byte{'\r'})
 	byRival, byComma := h.kindBy(row, rival), h.kindBy(row, ',')
+	hasGap := byRival == rowTitle || byRival == rowBadData && h.numbers.named == ','
+	fitsRival := byRival == rowData || hasGap && hasDecimalCommaCell(row, rival)
 	switch {
-	case byRival == rowData && byComma == rowData && mayHaveDecimalComma(row): // West;11,5
+	case fitsRival && byComma == rowData && mayHaveDecimalComma(row): // "West;11,5" and "West;;3,5"
 		return []byte{rival, ','}
 	case byComma == rowData, byComma == rowTitle: // "West,11" and "West,"
 		return []byte{','}
@@ -72,6 +87,15 @@ func (h *csvHead) separatorsOf(row []byte, rival byte) []byte {
 		return []byte{rival}
 	}
 	return []byte{','}
+}
+
+// withRival returns the separators of a good row. After a row that has fitted two, one such as
+// "West;;3,5" does not decide for the comma just because its value is missing by the other.
+func (h *csvHead) withRival(row []byte, fitting []byte) []byte {
+	if !slices.Contains(h.separators, h.rival) || !slices.Equal(fitting, []byte{','}) {
+		return fitting
+	}
+	return h.separatorsOf(row, h.rival)
 }
 
 // noteAmbiguousHeader remembers a header that is a good row of data by another separator.

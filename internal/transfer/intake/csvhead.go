@@ -30,6 +30,8 @@ type csvHead struct {
 	// ambiguous is the first header that is a good row of data by another separator. Only a row with
 	// its own separator after it shows that it was a header.
 	ambiguous skippedRow
+	// rival is the separator that a rejected row had besides the comma, or 0.
+	rival byte
 }
 
 // csvHeader is a row with the names of the columns.
@@ -78,7 +80,8 @@ func (h *csvHead) take(line []byte) (first []byte) {
 		}
 	}
 	if kind == rowData {
-		if fitting = h.narrow(fitting); len(fitting) > 1 {
+		if fitting = h.narrow(h.withRival(line, fitting)); len(fitting) > 1 {
+			h.rival = fitting[0]
 			h.beginData()
 			h.refuse(fmt.Errorf("the cells may be separated by %q or by %q; add the parameter decimal=comma or decimal=point, or a first line like sep=%[1]c", fitting[0], fitting[1]))
 			return nil
