@@ -21,9 +21,9 @@ type logEnd struct {
 	asking, silent bool
 }
 
-// wantEnd has somebody ask where a set's log ends now. The caller holds mu.
-func (r *run) wantEnd(ctx context.Context, p *progress, now time.Time) {
-	p.end.wanted = now
+// wantEnd has somebody ask where a set's log ends as of a time. The caller holds mu.
+func (r *run) wantEnd(ctx context.Context, p *progress, at time.Time) {
+	p.end.wanted = at
 	if !p.end.asking && !p.sealed {
 		p.end.asking = true
 		r.background.Go(func() { r.askForEnd(ctx, p) })

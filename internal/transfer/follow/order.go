@@ -97,7 +97,8 @@ func (r *run) start(ctx context.Context, due []*reader) {
 	for _, next := range due {
 		switch begun := r.begun[next.set.ID]; {
 		case begun != nil: // later buckets may wait for it, so it goes on at once
-			next.progress, begun.unreadable = begun, false
+			next.progress = begun
+			r.resume(ctx, begun)
 		case next.progress.times.Start > behind:
 			continue
 		default:
@@ -107,6 +108,13 @@ func (r *run) start(ctx context.Context, due []*reader) {
 		r.readers[next.set.ID] = next
 		r.background.Go(func() { r.finish(next, next.read(ctx)) })
 	}
+}
+
+// resume prepares a set for its next reader. A seal or a recovery has ended the last one, with a
+// failed read. The caller holds mu.
+func (r *run) resume(ctx context.Context, p *progress) {
+	p.unreadable, p.recovered = false, time.Now()
+	r.wantEnd(ctx, p, p.end.wanted) // nobody has asked while the set was sealed
 }
 
 // noteFailure notes that the reads of a set have failed since a time.

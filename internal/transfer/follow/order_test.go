@@ -285,6 +285,29 @@ func TestASetThatRecoversAloneWaitsOnceForEachFailure(t *testing.T) {
 	}
 }
 
+func TestASetThatComesBackSealedWaitsForTheEarlierOne(t *testing.T) {
+	followIdleDays(t, func(d *days) {
+		d.change(func() { d.failing[1], d.failing[2] = true, true })
+		d.write(3*patience, 199)
+		d.seal(2)
+		d.expect(t, patience/2)
+		d.change(func() { d.failing[1] = false })
+		d.expect(t, 10*time.Second, 199, -2)
+	})
+}
+
+func TestASealedSetThatARecoveryOpensHoldsNothingBack(t *testing.T) {
+	followIdleDays(t, func(d *days) {
+		d.change(func() { d.closed = 1 })
+		d.seal(1)
+		pass(3 * time.Second)
+		d.write(3*time.Second, 200)
+		d.seal(0)
+		d.change(func() { d.failing[1] = false })
+		d.expect(t, 5*time.Second, 200)
+	})
+}
+
 func TestEachLongFailureOfASetIsLoggedOnce(t *testing.T) {
 	// While the subscriber is down, the reader is blocked, and only the questions for the log's end fail.
 	for _, down := range []bool{false, true} {
