@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
@@ -46,6 +45,9 @@ func (r *request) add(rows *wire.Batch, send func(message) error) error {
 			return err
 		}
 	}
+	if hasBothKinds(rows) {
+		rows = withJoinedSeries(rows)
+	}
 	r.begin(rows)
 	if err := r.addSamples(rows, send); err != nil {
 		return err
@@ -77,7 +79,7 @@ func (r *request) add(rows *wire.Batch, send func(message) error) error {
 func (r *request) addSamples(rows *wire.Batch, send func(message) error) error {
 	floats, histograms := len(rows.Series), len(rows.HistogramSeries)
 	var order []int
-	if mixed := floats > 0 && histograms > 0; mixed && floats+histograms > r.maxRows {
+	if hasBothKinds(rows) && floats+histograms > r.maxRows {
 		order = bySeriesAndTime(rows)
 	}
 	for i := range floats + histograms {
@@ -95,21 +97,6 @@ func (r *request) addSamples(rows *wire.Batch, send func(message) error) error {
 		}
 	}
 	return nil
-}
-
-// bySeriesAndTime returns the numbers of a batch's samples in that order. Those of the histograms
-// follow those of the floats.
-func bySeriesAndTime(rows *wire.Batch) []int {
-	series := slices.Concat(rows.Series, rows.HistogramSeries)
-	times := slices.Concat(rows.Timestamps, rows.HistogramTimestamps)
-	order := make([]int, len(series))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(series[a], series[b]), cmp.Compare(times[a], times[b]), cmp.Compare(a, b))
-	})
-	return order
 }
 
 func (r *request) addFloat(rows *wire.Batch, i int, send func(message) error) error {
@@ -166,33 +153,6 @@ func (r *request) end() {
 	}
 	r.done = append(r.done, part{Timeseries: series, Metadata: r.metadata})
 	r.metadata = nil
-}
-
-// splitByKind returns series of which each has only floats or only histograms, in order of time. A
-// receiver reads the floats of a series first, and would then reject its older histograms.
-func splitByKind(all []timeSeries) []timeSeries {
-	split := make([]timeSeries, 0, len(all)+1)
-	for _, s := range all {
-		for len(s.Samples) > 0 && len(s.Histograms) > 0 {
-			split = append(split, s.cutOldest())
-		}
-		split = append(split, s)
-	}
-	return split
-}
-
-// cutOldest removes and returns the samples before the first change of kind. The series has both kinds.
-func (s *timeSeries) cutOldest() timeSeries {
-	oldest := timeSeries{Labels: s.Labels}
-	firstFloat, firstHistogram := s.Samples[0].Timestamp, s.Histograms[0].Timestamp
-	if firstFloat <= firstHistogram {
-		n := sort.Search(len(s.Samples), func(i int) bool { return s.Samples[i].Timestamp > firstHistogram })
-		oldest.Samples, s.Samples = s.Samples[:n], s.Samples[n:]
-	} else {
-		n := sort.Search(len(s.Histograms), func(i int) bool { return s.Histograms[i].Timestamp >= firstFloat })
-		oldest.Histograms, s.Histograms = s.Histograms[:n], s.Histograms[n:]
-	}
-	return oldest
 }
 
 // count counts a row, and sends the message if it is full.

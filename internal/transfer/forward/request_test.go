@@ -32,7 +32,8 @@ func scrape(rows int) *wire.Batch {
 func TestASeriesThatChangesItsKindIsSentInOrderOfTime(t *testing.T) {
 	b := scrape(1)
 	b.Series, b.Timestamps, b.Values = slices.Repeat(b.Series, 3), []int64{20, 30, 50}, []float64{1, 2, 3}
-	b.HistogramSeries, b.HistogramTimestamps = b.Series, []int64{10, 40, 60}
+	b.Definitions = slices.Repeat(b.Definitions, 2) // a write may define a new series more than once
+	b.HistogramSeries, b.HistogramTimestamps = []wire.RowSeries{wire.ByDefinition(1), b.Series[0], b.Series[0]}, []int64{10, 40, 60}
 	b.Histograms = slices.Repeat([][]byte{wire.AppendHistogram(nil, tsdbutil.GenerateTestHistogram(1))}, 3)
 	var times []int64
 	send := func(sent message) error {
