@@ -183,6 +183,23 @@ func BenchmarkDeltaWrite(b *testing.B) {
 	b.ReportMetric(float64(s.Bytes)/samples, "B/sample")
 }
 
+// With millions of series, a flush has only a few samples of each.
+func BenchmarkDeltaWriteShortRows(b *testing.B) {
+	s := stripedRows{series: 200_000, metrics: 500, stride: 1, bytes: func(int) int { return 12 }}
+	chunks := s.chunks(0)
+	for b.Loop() {
+		w := NewDeltaWriterOf(StripesFormat, io.Discard, DeltaHeader{Set: 7, Lo: 1, Hi: 2, FirstRef: s.ref(s.series)})
+		for i := range s.series {
+			if err := w.MetricRow(s.ref(i), uint32(i%s.metrics), Newest{}, chunks); err != nil {
+				b.Fatal(err)
+			}
+		}
+		_, err := w.Finish()
+		require.NoError(b, err)
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*s.series), "ns/row")
+}
+
 func BenchmarkCanonicalWrite(b *testing.B) {
 	list := sortedByLabels(benchData(b, 10_000, 4))
 	samples := float64(len(list) * 4 * benchRows)

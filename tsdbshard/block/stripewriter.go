@@ -1,7 +1,6 @@
 package block
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -28,7 +27,7 @@ type stripeWriter struct {
 	// firstShape is the number of shapes of earlier stripes.
 	firstShape uint64
 
-	rows   []stripeRow // by ref, until the stripe is written
+	rows   []stripeRow // by ref
 	chunks []stripeChunk
 	data   []byte
 	table  shapeTable
@@ -43,6 +42,7 @@ type stripeWriter struct {
 	numbered []uint32 // their numbers in table, by new number
 
 	// Scratch space.
+	order      rowOrder
 	row        []chunk.Chunk
 	rowNumbers []uint32
 	body       []byte
@@ -91,12 +91,8 @@ func (w *stripeWriter) flush() {
 	w.places = append(w.places[:0], make([]byte, w.rows[len(w.rows)-1].ref-w.first+1)...)
 	w.shapes = readShapes(&cursor.Cursor{B: w.table.encoded}, int(w.table.n))
 	w.numbers, w.numbered = append(w.numbers[:0], make([]uint32, len(w.shapes))...), w.numbered[:0]
-	slices.SortFunc(w.rows, func(a, b stripeRow) int { return cmp.Compare(a.order(), b.order()) })
-	for rows, place := w.rows, uint8(1); len(rows) > 0; place++ {
-		n := rowsOfPage(rows)
-		w.writePlace(rows[:n], place)
-		rows = rows[n:]
-	}
+	w.placeRows()
+	w.writePlaces()
 	w.writeShapes()
 	w.body = binary.AppendUvarint(w.body[:0], uint64(w.first))
 	w.body = binary.AppendUvarint(binary.AppendUvarint(w.body, w.firstShape), uint64(len(w.numbered)))
@@ -107,23 +103,38 @@ func (w *stripeWriter) flush() {
 	w.table.forget()
 }
 
-func (r stripeRow) order() uint64 { return uint64(r.metric)<<32 | uint64(r.ref) }
-
-// rowsOfPage returns how many of the first rows share a page. One that is longer than a page is alone.
-func rowsOfPage(rows []stripeRow) int {
-	n := 1
-	for bytes := rows[0].bytes; n < len(rows) && bytes+rows[n].bytes <= samplesTarget; n++ {
-		bytes += rows[n].bytes
+// placeRows fills pages with the rows in the order of their metrics, and notes the place of each.
+// A row that is longer than a page is alone.
+func (w *stripeWriter) placeRows() {
+	place, bytes := uint8(1), 0
+	for _, at := range w.order.by(w.rows, func(r *stripeRow) uint32 { return r.metric }) {
+		r := &w.rows[at.row]
+		if bytes > 0 && bytes+r.bytes > samplesTarget {
+			place, bytes = place+1, 0
+		}
+		bytes += r.bytes
+		w.places[r.ref-w.first] = place
 	}
-	return n
+}
+
+// writePlaces writes the pages of samples. Each has its rows by ref.
+func (w *stripeWriter) writePlaces() {
+	rows := w.order.by(w.rows, func(r *stripeRow) uint32 { return uint32(w.places[r.ref-w.first]) })
+	for len(rows) > 0 {
+		n := 1
+		for n < len(rows) && rows[n].key == rows[0].key {
+			n++
+		}
+		w.writePlace(rows[:n])
+		rows = rows[n:]
+	}
 }
 
 // writePlace writes the rows of one page, or one row that continues in further pages.
-func (w *stripeWriter) writePlace(rows []stripeRow, place uint8) {
-	slices.SortFunc(rows, func(a, b stripeRow) int { return cmp.Compare(a.ref, b.ref) })
+func (w *stripeWriter) writePlace(rows []keyedRow) {
 	w.samples.begin(w.first, false)
-	for _, r := range rows {
-		w.places[r.ref-w.first] = place
+	for _, at := range rows {
+		r := &w.rows[at.row]
 		w.unpack(r)
 		for chunks, numbers := w.row, w.rowNumbers; ; {
 			n := chunksOfPage(chunks)
@@ -139,7 +150,7 @@ func (w *stripeWriter) writePlace(rows []stripeRow, place uint8) {
 }
 
 // unpack sets the chunks of a row, and the new numbers of their shapes.
-func (w *stripeWriter) unpack(r stripeRow) {
+func (w *stripeWriter) unpack(r *stripeRow) {
 	n, data := r.to-r.from, w.data[r.at:]
 	w.row, w.rowNumbers = slices.Grow(w.row[:0], n)[:n], w.rowNumbers[:0]
 	for i, c := range w.chunks[r.from:r.to] {
