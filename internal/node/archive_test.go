@@ -96,7 +96,9 @@ func TestProtocol41ColdDaysAreReadChangedAndWarmed(t *testing.T) {
 		require.Equal(t, want, exported(t, n, "acme"))
 		require.Equal(t, []string{"map[] 16"}, n.client().Query(t, "acme", "sum(count_over_time(m[9d]))", s.clock.Now().UnixMilli()))
 	}
-	status, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/reset", nil)
+	status, text := testserver.Ask(t, "a reset", func() (int, string) {
+		return n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/archive/reset", nil)
+	})
 	require.Contains(t, text, "is cold", status)
 
 	late := s.clock.Now().Add(-4*day + time.Minute)
