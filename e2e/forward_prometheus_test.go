@@ -107,7 +107,8 @@ func TestAForwarderToPrometheusBehindNginxMissesNothing(t *testing.T) {
 // new day first, it would reject the rest of the old day.
 func TestAForwarderToPrometheusMissesNothingOfAnOutageAcrossMidnight(t *testing.T) {
 	t.Parallel()
-	s, prometheus := startServer(t, killSettings), startReceiver(t)
+	prometheus := startReceiver(t) // first, because an empty day may be sealed while Prometheus is built
+	s := startServer(t, killSettings)
 	var down atomic.Bool
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: prometheus})
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
