@@ -91,6 +91,19 @@ func isNarrowed(query upstream.Query) bool {
 	return within(query.(interface{ Explain() *plan.Part }).Explain())
 }
 
+// positionInQuery ends an annotation, as in "(1:22)".
+var positionInQuery = regexp.MustCompile(` \(\d+:\d+\)$`)
+
+// withoutPositions makes the annotations of a narrowed join comparable. If both sides cause the same
+// text, Prometheus names only one position, and that may lie in the side that the join has skipped.
+func withoutPositions(annotations []string) []string {
+	var texts []string
+	for _, a := range annotations {
+		texts = append(texts, positionInQuery.ReplaceAllString(a, ""))
+	}
+	return texts
+}
+
 func (q query) run(ctx context.Context, t *testing.T, r *Rig, engine upstream.QueryEngine) evaluated {
 	t.Helper()
 	return q.over(ctx, t, promql.ForTenant(r, r.Tenant), engine)
@@ -138,6 +151,7 @@ func (a *agreement) compare(t *testing.T, q query, got, want evaluated) {
 	}
 	said, expected := testpromql.AnnotationsOf(q.text, got.Result), testpromql.AnnotationsOf(q.text, want.Result)
 	if got.narrowed { // it has no annotations about the series that it did not read
+		said, expected = withoutPositions(said), withoutPositions(expected)
 		expected = slices.DeleteFunc(expected, func(s string) bool { return !slices.Contains(said, s) })
 	}
 	if !slices.Equal(said, expected) {

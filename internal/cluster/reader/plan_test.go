@@ -9,13 +9,16 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/query/queryctx"
+	"github.com/quorate/quorate/internal/testing/testpromql"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/promql"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 // The plan gives the values, errors and annotations of Prometheus' engine over a plain list of samples.
@@ -80,4 +83,29 @@ func TestANarrowedJoinFindsDuplicatesInTheIndex(t *testing.T) {
 
 	write("info", 7, "b", border)
 	require.ErrorContains(t, q.run(t.Context(), t, h.Rig, engine).Err, `found duplicate series for the match group {pod="7"}`)
+}
+
+// Prometheus keeps one annotation of each text, at the last position that has caused it. Series that
+// a join skips cause none, so an earlier position can remain.
+func TestANarrowedJoinAnnotatesTheSideThatItHasRead(t *testing.T) {
+	t.Parallel()
+	h := newHistory(t, NewRigOf(t, 0), rand.New(rand.NewPCG(1, 1)), Now.Truncate(time.Hour).UnixMilli())
+	write := func(name string, pod int) {
+		samples := []chunk.Sample{{T: h.start, H: &histogram.Histogram{Count: 1, ZeroCount: 1}}}
+		_, err := h.Append(t.Context(), h.Tenant, requestOfSamples(labels.FromStrings("__name__", name, "pod", fmt.Sprint(pod)), samples))
+		require.NoError(t, err)
+	}
+	write("latency", 1)
+	for pod := range 8 {
+		write("size", pod)
+	}
+	q := query{text: `(2 < latency{pod="1"}) * on (pod) (2 < size)`, start: h.start, end: h.start}
+	got := q.run(t.Context(), t, h.Rig, engineOf(t, prometheus.NewRegistry(), false))
+	want := q.run(t.Context(), t, h.Rig, engineOf(t, prometheus.NewRegistry(), true))
+
+	const info = `PromQL info: incompatible sample types encountered for binary operator "<": float < histogram`
+	require.True(t, got.narrowed)
+	require.Equal(t, []string{info + " (1:2)"}, testpromql.AnnotationsOf(q.text, got.Result))
+	require.Equal(t, []string{info + " (1:36)"}, testpromql.AnnotationsOf(q.text, want.Result))
+	new(agreement).compare(t, q, got, want)
 }
