@@ -237,7 +237,7 @@ func (k *kubelet) publishEndpoints(t *testing.T) {
 // startService passes each request to a ready pod, and answers 503 if that fails.
 func (k *kubelet) startService(t *testing.T) *httptest.Server {
 	t.Helper()
-	service := httptest.NewServer(&httputil.ReverseProxy{
+	proxy := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			if ready := *k.endpoints.Load(); len(ready) > 0 {
 				r.Out.URL.Scheme, r.Out.URL.Host = "http", ready[rand.N(len(ready))]
@@ -246,7 +246,12 @@ func (k *kubelet) startService(t *testing.T) *httptest.Server {
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		},
-	})
+	}
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Or the start of a streamed answer could close the body while it is being forwarded, which cuts the answer off.
+		_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/1 supports it
+		proxy.ServeHTTP(w, r)
+	}))
 	t.Cleanup(service.Close)
 	return service
 }
