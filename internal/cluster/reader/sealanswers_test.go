@@ -195,11 +195,7 @@ func (c *sealCheck) acrossSeal(t *testing.T, d *sealDays, n int, before, after s
 	check := func(state string) {
 		for i, q := range queries {
 			got := q.answer(pick(d.rng, t.Context(), queryctx.WithoutCache(t.Context())), t, promql.ForTenant(d.Rig, d.Tenant), c.engine)
-			want := wanted[i]
-			if got.Narrowed {
-				got.Annotations, want.Annotations = withoutPositions(got.Annotations), withoutPositions(want.Annotations)
-			}
-			if difference := testpromql.Difference(q.text, got, want); difference != "" {
+			if difference := testpromql.Difference(q.text, got, wanted[i]); difference != "" {
 				t.Errorf("%s: %+v: %s", state, q, difference)
 			}
 		}
