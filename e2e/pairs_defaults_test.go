@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -24,6 +25,9 @@ remote_write:
 - url: http://{{.Quorate}}/api/v1/write
 `
 
+// droppedQueue is what Prometheus logs when it reshards, and gives up on a batch at its flush deadline.
+var droppedQueue = regexp.MustCompile(`msg="non-recoverable error".* err="context canceled"`)
+
 // Two Prometheus servers with default settings write to different nodes. They hold no election
 // while both run. Then each is killed in turn. The limits are those of docs/ha-deduplication.md.
 // It takes a quarter of an hour: make ha-pair.
@@ -32,9 +36,12 @@ func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 	for name, tc := range map[string]struct {
 		targets    int
 		delay, gap time.Duration
+		// gapAfterDrop replaces gap if a standby has dropped its queue. With many targets, the
+		// failover comes before the flush deadline.
+		gapAfterDrop time.Duration
 	}{
-		"one target": {1, 90 * time.Second, 70 * time.Second},
-		"60 targets": {60, 45 * time.Second, 130 * time.Second},
+		"one target": {1, 90 * time.Second, 70 * time.Second, 90 * time.Second},
+		"60 targets": {60, 45 * time.Second, 130 * time.Second, 130 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -47,20 +54,24 @@ func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 				})
 			}
 			let(t, time.Minute) // scrapes before the elected server's first have no copy, and are stored too
-			start := time.Now()
+			start, gap := time.Now(), tc.gap
 			let(t, 5*time.Minute)
 			for round, elected := 1, c.electedPrometheus(t, ""); round <= 2; round++ {
 				c.expectElections(t, round)
 				servers[elected].kill(t)
 				t.Logf("%s is killed; newer samples can be queried after %v", elected, c.awaitNewerScrape(t, tc.delay))
 				next := c.electedPrometheus(t, elected)
+				if droppedQueue.Match(servers[next].log(t)) {
+					t.Logf("%s has dropped its queue while it waited", next)
+					gap = tc.gapAfterDrop
+				}
 				servers[elected].start(t)
 				elected = next
 				let(t, 150*time.Second)
 			}
 			c.expectElections(t, 3)
 			c.expectNoPairWarning(t)
-			c.expectGaps(t, servers, tc.targets, start, 2, tc.gap)
+			c.expectGaps(t, servers, tc.targets, start, 2, gap)
 		})
 	}
 }
