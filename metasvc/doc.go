@@ -2,7 +2,7 @@
 // and tenants, and says which ReplicaSet, on which nodes, has the samples of which
 // time.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Client serves reads from memory, which a watch of the change log keeps up to
 // date, and sends changes to the leader. It renews the map lease. It also keeps a

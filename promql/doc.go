@@ -1,7 +1,7 @@
 // Package promql serves Prometheus' HTTP API, including remote read, over the small
 // Queryable interface that it declares.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // The engine, the parser and nearly all handlers are Prometheus' own, so responses are
 // identical to those of Prometheus. This package itself answers what upstream cannot do

@@ -1,7 +1,7 @@
 // Package raftset hosts many Raft groups in one process: one Group for each
 // replica of a ReplicaSet on this node.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // It replicates any StateMachine and does not know what the commands mean.
 // Inside, it is hashicorp/raft with wrappers for the cases that the library

@@ -3,7 +3,7 @@
 // into a wire.WriteRequest without parsing labels, passes that to an Appender, and
 // reports the result over HTTP.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Invariants:
 //

@@ -3,7 +3,7 @@
 // flushes to delta blocks. Once the set is sealed, a Sealed serves its canonical block.
 // All tenants share both.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Invariants:
 //

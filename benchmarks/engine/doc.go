@@ -2,7 +2,7 @@
 // process and over the same samples: tsdbshard against tsdb.Head, the blocks of
 // both, and the encodings of package chunk against chunkenc's.
 //
-// Users are not meant to import this package: it serves Quorate's benchmarks. Its released names stay.
+// Users are not meant to import this package: it serves Quorate's benchmarks.
 //
 // A [Config] says how much; [Compare] measures and returns a [Report], which
 // prints itself as one table. benchmarks/engine/compare is that as a command.

@@ -2,7 +2,7 @@
 // contains the records, the commands that change them, and the Map that routes
 // requests.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Invariants:
 //   - Nothing here reads a clock, waits, starts a goroutine or does I/O. A test in

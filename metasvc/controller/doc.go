@@ -3,7 +3,7 @@
 // pure function from the state, the clock and the heartbeats to commands. It is
 // repeated until it returns no more commands.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Invariants:
 //   - A leader whose clock is far from the nodes' median decides nothing (PROTOCOL 17).

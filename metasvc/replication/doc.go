@@ -2,5 +2,5 @@
 // StateMachine applies the metadata log, or follows the Watch of a node that does.
 // Leader commits commands.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 package replication

@@ -1,6 +1,6 @@
 // Package liblog sends the log messages of hashicorp/raft and raft-wal to slog.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 package liblog
 
 import (

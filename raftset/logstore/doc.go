@@ -1,7 +1,7 @@
 // Package logstore keeps the log, the term and the vote of a Raft replica on
 // disk.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // It has two layers. A Store is an engine that keeps log entries: WAL is on
 // disk, on hashicorp/raft-wal, and Memory is for tests. A Log is what a replica

@@ -1,7 +1,7 @@
 // Package record frames the small files of a replica, so that damage to them
 // shows.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // A record is a magic of four bytes, a format version of one byte, the payload,
 // and the CRC32C of all of it. Records are published whole by internal/base/durable:

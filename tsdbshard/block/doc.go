@@ -4,7 +4,7 @@
 // their summaries, and an index for Prometheus' queriers. docs/format/block.md specifies the bytes;
 // DESIGN.md has the choices and figures.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Invariants:
 //

@@ -1,6 +1,6 @@
 // Package chunk encodes runs of samples of one series without loss.
 //
-// Users are not meant to import this package: it is a part of the server. Its released names stay.
+// Users are not meant to import this package: it is a part of the server.
 //
 // Floats are stored as separate columns of timestamps, start timestamps and values, so
 // that the series of one scrape can share the bytes of their timestamps. Native

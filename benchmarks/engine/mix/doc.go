@@ -1,7 +1,7 @@
 // Package mix generates the samples by which storage engines are compared: the
 // kinds of series that scraped targets expose, in the shares they have there.
 //
-// Users are not meant to import this package: it serves Quorate's benchmarks. Its released names stay.
+// Users are not meant to import this package: it serves Quorate's benchmarks.
 //
 // Invariants:
 //

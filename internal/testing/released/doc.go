@@ -16,8 +16,7 @@
 // election, rules and a forwarder. From format 7 on, the stopped node has an archive
 // and a cold day.
 //
-// commands.txt leaves out what an earlier release has unchanged. The package goapi holds
-// the exported Go names, and needs no recording.
+// commands.txt leaves out what an earlier release has unchanged.
 //
 // To record a release, add it to releases in stored_test.go. Add what it can store
 // that earlier ones could not to recordData, and its new routes to routes_test.go. Then run
