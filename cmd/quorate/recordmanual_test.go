@@ -29,7 +29,7 @@ var (
 	invocation = regexp.MustCompile(`(?m)^ *(?:\$ )?(?:sudo (?:-u \w+ )?|docker (?:compose )?exec \S+ |kubectl exec \S+ -- |\w+=\S+ )*(?:\./\S*|bin/)?(quorate(?: .*)?)$`)
 )
 
-// recordManual writes the examples of a release's README and docs to its folder of testdata.
+// recordManual writes the examples of a release's README and docs to manual.txt.
 func recordManual(t *testing.T, release string) {
 	t.Helper()
 	git := func(args ...string) string {
@@ -38,7 +38,7 @@ func recordManual(t *testing.T, release string) {
 		return string(out)
 	}
 	keys := map[string][]string{
-		kindTenants: {"limits", "policies", "tenants", "overrides"},
+		kindTenants: {"limits", "policies", "tenants", "overrides", "complete"},
 		kindTokens:  {"tokens"},
 		kindRules:   {"groups"},
 		kindBucket:  {"endpoint", "region", "access_key", "secret_key", "insecure"},
@@ -61,9 +61,7 @@ func recordManual(t *testing.T, release string) {
 			}
 		}
 	}
-	folder := filepath.Join(releasedData, release)
-	require.NoError(t, os.MkdirAll(folder, 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "manual.txt"), []byte(text.String()), 0o644))
+	require.NoError(t, os.WriteFile(releasedSurface+"/manual.txt", []byte(text.String()), 0o644))
 }
 
 // blocksOf returns the code blocks of a page without their indentation, and the here-documents in them.

@@ -5,40 +5,26 @@ package main
 import (
 	"bytes"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // internal/testing/released says how the texts are made.
 func TestEveryReleasedCommandLineIsAccepted(t *testing.T) {
-	files, err := filepath.Glob("../../internal/testing/released/testdata/*/commands.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no help of released commands: %v", err)
-	}
-	usages := map[string]usage{} // of today, by command
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
+	text, err := os.ReadFile(releasedSurface + "/commands.txt")
+	require.NoError(t, err)
+	for _, section := range strings.Split(string(text), "$ quorate ")[1:] {
+		command, help, _ := strings.Cut(section, "\n")
+		var now, stderr bytes.Buffer
+		if err := run(t.Context(), strings.Fields(command), &now, &stderr, exitInTest); err != nil {
+			t.Errorf("quorate %s: %v", command, err)
+			continue
 		}
-		for section := range strings.SplitSeq(string(text), "$ quorate ") {
-			command, help, _ := strings.Cut(section, "\n")
-			if command == "" {
-				continue // before the first
-			}
-			if _, known := usages[command]; !known {
-				var now, stderr bytes.Buffer
-				if err := run(t.Context(), strings.Fields(command), &now, &stderr, exitInTest); err != nil {
-					t.Errorf("quorate %s: %v", command, err)
-					continue
-				}
-				usages[command] = usageOf(now.String())
-			}
-			compareUsage(t, command, usageOf(help), usages[command])
-		}
+		compareUsage(t, command, usageOf(help), usageOf(now.String()))
 	}
 }
 

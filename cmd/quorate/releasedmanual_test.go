@@ -5,7 +5,6 @@ package main
 import (
 	"io"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -18,11 +17,12 @@ import (
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
+	"github.com/quorate/quorate/internal/testing/testcerts"
 )
 
-const releasedData = "../../internal/testing/released/testdata"
+const releasedSurface = "../../internal/testing/released/testdata/surface"
 
-// Each example in a manual.txt begins with a line of exampleMark, its kind and its page.
+// Each example in manual.txt begins with a line of exampleMark, its kind and its page.
 const (
 	exampleMark = "=== "
 
@@ -35,27 +35,20 @@ const (
 )
 
 // internal/testing/released says how a release is added.
-func TestTheExamplesOfReleasedManualsAreAccepted(t *testing.T) {
+func TestTheExamplesOfTheReleasedManualAreAccepted(t *testing.T) {
 	if *manualToRecord != "" {
 		recordManual(t, *manualToRecord)
 	}
-	files, err := filepath.Glob(releasedData + "/*/manual.txt")
+	text, err := os.ReadFile(releasedSurface + "/manual.txt")
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, len(files), 4, "0.2.0 to 0.5.0")
-	for _, file := range files {
-		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			text, err := os.ReadFile(file)
-			require.NoError(t, err)
-			for _, kind := range []string{kindCommand, kindSettings, kindTenants} {
-				require.Contains(t, string(text), exampleMark+kind)
-			}
-			enterReadersDirectory(t)
-			for _, example := range strings.Split("\n"+string(text), "\n"+exampleMark)[1:] {
-				title, content, _ := strings.Cut(example, "\n")
-				t.Run(title, func(t *testing.T) {
-					require.NoError(t, loadExample(t, strings.Fields(title)[0], content), content)
-				})
-			}
+	for _, kind := range []string{kindCommand, kindSettings, kindTenants} {
+		require.Contains(t, string(text), exampleMark+kind)
+	}
+	enterReadersDirectory(t)
+	for _, example := range strings.Split("\n"+string(text), "\n"+exampleMark)[1:] {
+		title, content, _ := strings.Cut(example, "\n")
+		t.Run(title, func(t *testing.T) {
+			require.NoError(t, loadExample(t, strings.Fields(title)[0], content), content)
 		})
 	}
 }
@@ -72,6 +65,9 @@ func enterReadersDirectory(t *testing.T) {
 		require.NoError(t, os.WriteFile(name, []byte(content), 0o600))
 	}
 	require.NoError(t, os.Mkdir("rules", 0o700))
+	ca := testcerts.NewCA(t)
+	testcerts.WriteCertificates(t, "ca.pem", ca)
+	ca.Issue(t, "me").Write(t, "me.pem", "me.key")
 }
 
 // loadExample reads an example as quorate does, and starts nothing.

@@ -1,38 +1,39 @@
-// Package released tests today's code against what released versions stored and
-// offered. It has no code but tests.
+// Package released tests today's code against the data of released versions, and against
+// what the last one offered. It has no code but tests.
 //
-// testdata has a folder for each released version, named by its commit or tag:
+// testdata has a folder for each recorded version, named by its commit or tag:
 //
 //	stopped.tar.zst    data directory of a single node that was stopped
 //	killed.tar.zst     one that was killed while it took writes
 //	cluster.tar.zst    three nodes with three replicas
 //	*.answers          what that version answered over each of them
-//	routes.txt         HTTP routes: status and JSON fields of each answer
-//	commands.txt       the help of every command; tested in cmd/quorate
-//	settings.txt       every setting with values that it took; tested in internal/config
-//	manual.txt         the files and command lines in its manual; tested in cmd/quorate
 //
 // From format 4 on, the data have limits, aliases, a deleted tenant, tokens, an HA
 // election, rules and a forwarder. From format 7 on, the stopped node has an archive
 // and a cold day.
 //
-// commands.txt leaves out what an earlier release has unchanged.
+// testdata/surface describes the last release:
 //
-// To record a release, add it to releases in stored_test.go. Add what it can store
+//	routes.txt         HTTP routes: status and JSON fields of each answer
+//	commands.txt       the help of every command; tested in cmd/quorate
+//	settings.txt       every setting with values that it took; tested in internal/config
+//	manual.txt         the files and command lines in its manual; tested in cmd/quorate
+//
+// A line may leave these files only where users gain by it, and the changelog has the upgrade step.
+//
+// To record a release, add it to releases in stored_test.go, as lastRelease. Add what it can store
 // that earlier ones could not to recordData, and its new routes to routes_test.go. Then run
 //
 //	go test ./internal/testing/released -record v1.2.3
+//	go test ./cmd/quorate -run ReleasedManual -record-manual v1.2.3
 //
-// This builds the binary of that commit or tag, has it make the data and answer,
+// The first builds the binary of that commit or tag, has it make the data and answer,
 // and then tests today's code with it. It takes a few minutes and must not run
 // within ten minutes of midnight UTC. Afterwards, run the tests a few times, and delete
 // from routes.txt the fields that only a passing state has.
 //
-// manual.txt needs no binary, and some releases have only that file. It is extracted from the commit by
-//
-//	go test ./cmd/quorate -run ReleasedManuals -record-manual v1.2.3
-//
-// If an example names a file that its reader would have, add that to enterReadersDirectory there.
+// The second extracts the examples. If one names a file that its reader would have, add that
+// to enterReadersDirectory there.
 //
 // Do not record a version again to make a test pass: users have its data and
 // programs. Only the answer of a PromQL function may change, when it changes in

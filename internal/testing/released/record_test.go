@@ -52,21 +52,12 @@ func recordRelease(t *testing.T, version string) {
 	r.recordData(t, "stopped", (*process).stop, "node-1")
 	r.recordData(t, "killed", (*process).kill, "node-1")
 	r.recordData(t, "cluster", (*process).stop, "node-1", "node-2", "node-3")
-	r.recordRoutes(t)
-	writeLines(t, filepath.Join(r.folder, "commands.txt"), r.helpOf(t, recorded(t, "testdata/*/commands.txt")))
-	writeLines(t, filepath.Join(r.folder, "settings.txt"), r.settings(t))
-}
-
-// recorded returns the text of all files that match.
-func recorded(t *testing.T, pattern string) string {
-	t.Helper()
-	files, err := filepath.Glob(pattern)
-	require.NoError(t, err)
-	var lines []string
-	for _, file := range files {
-		lines = append(lines, readLines(t, file)...)
+	if version == lastRelease {
+		require.NoError(t, os.MkdirAll(surfaceFolder, 0o755))
+		r.recordRoutes(t)
+		writeLines(t, filepath.Join(surfaceFolder, "commands.txt"), r.helpOf(t))
+		writeLines(t, filepath.Join(surfaceFolder, "settings.txt"), r.settings(t))
 	}
-	return strings.Join(lines, "\n") + "\n"
 }
 
 // output runs a program and returns what it prints.
@@ -237,18 +228,16 @@ func (p *process) kill(t *testing.T, today time.Time) {
 }
 
 // helpOf returns the help of a command and of all below it, each text after a line
-// "$ quorate COMMAND --help". It leaves out the texts that earlier releases have.
-func (r release) helpOf(t *testing.T, earlier string, command ...string) []string {
+// "$ quorate COMMAND --help".
+func (r release) helpOf(t *testing.T, command ...string) []string {
 	t.Helper()
 	args := append(command, "--help")
 	text := strings.TrimSpace(string(output(t, r.source, r.binary, args...)))
 	lines := append([]string{"$ quorate " + strings.Join(args, " ")}, strings.Split(text, "\n")...)
-	if strings.Contains(earlier, strings.Join(lines, "\n")+"\n") {
-		lines = nil
-	}
 	_, commands, _ := strings.Cut(text, "\nCommands:\n")
+	commands, _, _ = strings.Cut(commands, "\nExamples:\n")
 	for _, found := range regexp.MustCompile(`(?m)^  ([a-z][a-z -]*?)(?: [<\[-].*)?$`).FindAllStringSubmatch(commands, -1) {
-		lines = append(lines, r.helpOf(t, earlier, strings.Fields(found[1])...)...)
+		lines = append(lines, r.helpOf(t, strings.Fields(found[1])...)...)
 	}
 	return lines
 }

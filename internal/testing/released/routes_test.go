@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// routes are what the first release serves, but for remote write and read. In
-// the values, START and END are the limits of a day and SET is a set. Requests that
-// change something come last.
+// routes are what the last release serves, but for remote write and read. In
+// the values, START and END are the limits of a day and SET is a set. Each request
+// sees the changes of those before it.
 const routes = `
 GET /
 GET /metrics
@@ -86,10 +86,6 @@ POST /api/v1/admin/seal start=START policy=default timeout=20s
 POST /api/v1/admin/nodes/drain node=node-1
 POST /api/v1/admin/nodes/undrain node=node-1
 POST /api/v1/admin/cut
-`
-
-// tenantsRoutes came with tenantsFormat.
-const tenantsRoutes = `
 GET /ui/
 GET /graph
 GET /federate match[]=http_requests_total
@@ -131,10 +127,7 @@ POST /api/v1/admin/tokens/create name=grafana scopes=read,write tenant=team-b ex
 POST /api/v1/admin/tokens/revoke name=grafana
 POST /api/v1/admin/tenants/delete tenant=team-b
 POST /api/v1/admin/tenants/recover tenant=team-b
-POST /api/v1/admin/tenants/unalias tenant=team-a`
-
-// archiveRoutes came with archiveFormat.
-const archiveRoutes = `
+POST /api/v1/admin/tenants/unalias tenant=team-a
 GET /ping
 GET /health
 GET,POST /query q=SHOW
@@ -147,18 +140,24 @@ POST /api/v1/admin/restore/finish
 POST /api/v1/admin/policies/reopen policy=default
 GET /api/v1/admin/nodes/ok-to-stop node=node-1
 GET /api/v1/admin/recover set=SET without_archive=true
-POST /api/v1/admin/salvage/discard node=node-1`
-
-func (r release) routes() string {
-	all := strings.TrimSpace(routes)
-	if r.format >= tenantsFormat {
-		all += tenantsRoutes
-	}
-	if r.format >= archiveFormat {
-		all += archiveRoutes
-	}
-	return all
-}
+POST /api/v1/admin/salvage/discard node=node-1
+GET /ready
+GET /api/v1/status/metrics unused=true
+GET /api/v1/admin/notes
+GET /api/v1/admin/moves
+GET /api/v1/admin/tenants/ledger tenant=shop
+GET /api/v1/admin/metrics tenant=shop sort=name reverse=true unused=true limit=5
+GET /api/v1/admin/describe/metric tenant=shop metric=http_requests_total
+GET /api/v1/admin/metrics/savings tenant=shop metric=http_requests_total drop=true
+GET /api/v1/admin/retention/preview tenant=team-b add={env="dev"}:7d retention=20d
+POST /api/v1/admin/retention tenant=team-b add={env="dev"}:7d retention=20d
+GET /api/v1/admin/retention tenant=team-b
+POST /api/v1/admin/retention tenant=team-b undo=true
+POST /api/v1/admin/retention/confirm policy=year
+GET /api/v1/admin/leftovers
+POST /api/v1/admin/tokens/create-confined name=dev scopes=read tenant=team-b selector={env="dev"}
+GET /api/v1/admin/archive/forks
+`
 
 // bodyOf returns what is sent to a route.
 func bodyOf(method, path string) string {
@@ -193,7 +192,7 @@ func (r release) recordRoutes(t *testing.T) {
 	s.awaitHeartbeat(t)
 	values := strings.NewReplacer("START", instant(r.today.Add(-day)), "END", instant(r.today.Add(-time.Millisecond)), "SET", fmt.Sprint(s.openSets(t, r.today)[0]))
 	var lines []string
-	for line := range strings.Lines(r.routes()) {
+	for line := range strings.Lines(strings.TrimSpace(routes)) {
 		word := strings.Fields(values.Replace(line))
 		methods := strings.Split(word[0], ",")
 		for _, method := range methods {
@@ -206,7 +205,7 @@ func (r release) recordRoutes(t *testing.T) {
 			}
 		}
 	}
-	writeLines(t, filepath.Join(r.folder, "routes.txt"), lines)
+	writeLines(t, filepath.Join(surfaceFolder, "routes.txt"), lines)
 	p.stop(t, r.today)
 }
 
@@ -284,23 +283,19 @@ func (r route) String() string {
 
 func TestEveryReleasedRouteIsServed(t *testing.T) {
 	t.Parallel()
-	for _, version := range versions(t) {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			folder := filepath.Join("testdata", version)
-			at := readExchanges(t, filepath.Join(folder, "stopped.answers")).at
-			s := startNodes(t, unpack(t, filepath.Join(folder, "stopped.tar.zst")), at)[0].server()
-			s.awaitHeartbeat(t)
-			for _, line := range readLines(t, filepath.Join(folder, "routes.txt")) {
-				var want route
-				word := strings.Fields(line)
-				if _, err := fmt.Sscan(strings.Join(word[:3], " "), &want.method, &want.path, &want.status); err != nil {
-					t.Fatalf("%s: %v", line, err)
-				}
-				want.fields = word[3:]
-				s.checkRoute(t, want)
-			}
-		})
+	recordIfAsked(t)
+	folder := filepath.Join("testdata", lastRelease)
+	at := readExchanges(t, filepath.Join(folder, "stopped.answers")).at
+	s := startNodes(t, unpack(t, filepath.Join(folder, "stopped.tar.zst")), at)[0].server()
+	s.awaitHeartbeat(t)
+	for _, line := range readLines(t, filepath.Join(surfaceFolder, "routes.txt")) {
+		var want route
+		word := strings.Fields(line)
+		if _, err := fmt.Sscan(strings.Join(word[:3], " "), &want.method, &want.path, &want.status); err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		want.fields = word[3:]
+		s.checkRoute(t, want)
 	}
 }
 

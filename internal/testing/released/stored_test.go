@@ -34,20 +34,30 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// lastRelease is the version whose routes, commands and settings are in surfaceFolder.
+const lastRelease = "a321674"
+
+const surfaceFolder = "testdata/surface"
+
 // releases returns the newest format of each released version.
 func releases() map[string]int {
-	return map[string]int{"f539000": 1, "3b92ae6": 4, "044eced": 7}
+	return map[string]int{"f539000": 1, "3b92ae6": 4, "044eced": 7, lastRelease: 17}
 }
 
 // versions lists the released versions, after one was recorded if that is asked for.
 func versions(t *testing.T) []string {
+	t.Helper()
+	recordIfAsked(t)
+	return slices.Sorted(maps.Keys(releases()))
+}
+
+func recordIfAsked(t *testing.T) {
 	t.Helper()
 	recording.Do(func() {
 		if *toRecord != "" {
 			recordRelease(t, *toRecord)
 		}
 	})
-	return slices.Sorted(maps.Keys(releases()))
 }
 
 var recording sync.Once
