@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// AnonymousTenant is the tenant of every request while multi-tenancy is off.
+	// AnonymousTenant is the tenant of requests that name none, unless the settings have another default.
 	AnonymousTenant = "anonymous"
 	// MaxTenantNameBytes is the maximum length of a tenant name.
 	MaxTenantNameBytes = 150

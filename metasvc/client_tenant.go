@@ -199,6 +199,19 @@ func (c *Client) Tenants() (list []Tenant) {
 	return list
 }
 
+// HasNamedTenants reports whether a tenant exists, and is not deleted, to which quorate.AnonymousTenant does not lead.
+func (c *Client) HasNamedTenants() (found bool) {
+	c.readTenants(c.Map(), func(s *clusterstate.State) {
+		anonymous := s.TenantByName[quorate.AnonymousTenant]
+		for _, t := range s.Tenants {
+			if found = t != anonymous && t.Deleted == 0; found {
+				return
+			}
+		}
+	})
+	return found
+}
+
 // RemovedTenants returns a function that reports whether a tenant had been removed at the time of this call.
 // IDs only rise, so old metadata never take a new tenant for a removed one.
 func (c *Client) RemovedTenants() func(quorate.TenantID) bool {

@@ -180,18 +180,22 @@ func (a *API) runtimeInfo() (apiv1.RuntimeInfo, error) {
 	}, nil
 }
 
-// selfMetrics returns the metrics of this process. With multi-tenancy it leaves out those by
+// selfMetrics returns the metrics of this process. Unless the anonymous tenant is alone, it leaves out those by
 // tenant, because a proxy that keeps tenants apart lets each of them reach the whole API.
 func (a *API) selfMetrics() ([]*dto.MetricFamily, error) {
 	all, err := a.config.Gatherer.Gather()
-	if !a.config.Tenancy.Enabled {
+	namesOther := func(family *dto.MetricFamily) bool { return namesTenant(family, quorate.AnonymousTenant) }
+	if !a.config.Tenancy.Enabled && !slices.ContainsFunc(all, namesOther) {
 		return all, err
 	}
-	return slices.DeleteFunc(all, func(family *dto.MetricFamily) bool {
-		return slices.ContainsFunc(family.GetMetric(), func(m *dto.Metric) bool {
-			return slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "tenant" })
-		})
-	}), err
+	return slices.DeleteFunc(all, func(family *dto.MetricFamily) bool { return namesTenant(family, "") }), err
+}
+
+// namesTenant reports whether a metric has a label with the name of a tenant, except for one name.
+func namesTenant(family *dto.MetricFamily, except string) bool {
+	return slices.ContainsFunc(family.GetMetric(), func(m *dto.Metric) bool {
+		return slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "tenant" && l.GetValue() != except })
+	})
 }
 
 func (a *API) alertmanagers(context.Context) apiv1.AlertmanagerRetriever {

@@ -3,6 +3,8 @@ package remote
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/quorate/quorate"
 )
 
 // budget limits a resource that requests hold while they are in progress. Nothing waits
@@ -124,6 +126,9 @@ func (l *lease) endExcess() { l.budget.beyond.CompareAndSwap(l, nil) }
 
 // holdings are what the requests of each tenant hold together.
 type holdings struct {
+	// named is set by the first request of another tenant than the anonymous one.
+	named atomic.Bool
+
 	mu      sync.Mutex
 	tenants map[string]*holding
 }
@@ -132,6 +137,15 @@ type holding struct {
 	bytes, slots atomic.Int64
 	waiting      [classes]atomic.Int64
 	requests     int
+}
+
+// shared notes a request of a tenant, and reports whether tenants share the budgets. Until they do, the
+// anonymous tenant need not leave a part to others.
+func (h *holdings) shared(tenant string) bool {
+	if tenant != quorate.AnonymousTenant && !h.named.Load() {
+		h.named.Store(true)
+	}
+	return h.named.Load()
 }
 
 // enter returns the holding of a tenant until leave is called.

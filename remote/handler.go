@@ -210,7 +210,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	}
 	held, slot := h.leaseFor(r.Context()), lease{budget: &h.requests}
 	var tenant *holding
-	if h.config.Tenancy.Enabled {
+	if h.holdings.shared(name) {
 		tenant = h.holdings.enter(name)
 		defer h.holdings.leave(name)
 		held.tenant, slot.tenant = &tenant.bytes, &tenant.slots

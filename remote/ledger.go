@@ -44,11 +44,11 @@ func (h *Handler) bookUnread(ctx context.Context, tenant string, samples int, er
 }
 
 // bookUnstored books samples that ended before their tenant was needed. It creates the tenant as valid ones would,
-// since nobody would see the loss otherwise. A request that is not readable at all creates only the single tenant
-// of a server without multi-tenancy.
+// since nobody would see the loss otherwise. A request that is not readable at all creates only the anonymous
+// tenant.
 func (h *Handler) bookUnstored(ctx context.Context, tenant string, tally ledger.Tally) {
 	samples := tally.Sum()
-	if h.config.Tenancy.Enabled {
+	if tenant != quorate.AnonymousTenant {
 		samples -= tally.Of(ledger.UnreadableRequest).Samples
 	}
 	if samples > 0 && h.config.Ledger != nil {

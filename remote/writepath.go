@@ -51,7 +51,7 @@ func (h *Handler) begin(ctx context.Context, from writepath.Sender) (*sending, e
 		return nil, err
 	}
 	s := &sending{handler: h, from: from, whole: lease{budget: &h.bytes}, holder: name}
-	if h.config.Tenancy.Enabled {
+	if h.holdings.shared(name) {
 		s.holding = h.holdings.enter(name)
 		s.whole.tenant = &s.holding.bytes
 	}

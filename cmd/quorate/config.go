@@ -73,7 +73,7 @@ func (c *configCheck) run(_ context.Context, p process) error {
 		if err != nil {
 			return err
 		}
-		warnings := slices.Concat(doubtsOf(content), content.NameDoubts(settings.MultiTenancy.Enabled, nil), content.PatternWarnings())
+		warnings := slices.Concat(doubtsOf(content), content.NameDoubts(nil), content.PatternWarnings())
 		if err := warnOfFile(p.stderr, file, warnings); err != nil {
 			return err
 		}

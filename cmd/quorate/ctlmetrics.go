@@ -65,7 +65,7 @@ func (c *ctlMetricsList) run(ctx context.Context, p process) error {
 type metricArgument struct {
 	adminFlags
 	Metric string `arg:"" nonempty:"" placeholder:"METRIC" help:"The metric's name."`
-	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"Its tenant, if multi-tenancy is on."`
+	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"Its tenant (default: anonymous, unless multi_tenancy.enabled is set)."`
 }
 
 type ctlMetricsDescribe struct{ metricArgument }

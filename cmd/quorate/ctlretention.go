@@ -33,7 +33,7 @@ type ctlRetention struct {
 
 type ctlRetentionShow struct {
 	adminFlags
-	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
+	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"The tenant (default: anonymous, unless multi_tenancy.enabled is set)."`
 }
 
 func (c *ctlRetentionShow) run(ctx context.Context, p process) error {
@@ -120,7 +120,7 @@ const retentionPreviewPath = "retention/preview"
 type retentionChange struct {
 	adminFlags
 	retentionPreview
-	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
+	Tenant string `name:"tenant" nonempty:"" placeholder:"NAME" help:"The tenant (default: anonymous, unless multi_tenancy.enabled is set)."`
 }
 
 // apply previews a change, asks for confirmation, and makes it.

@@ -17,7 +17,7 @@ const purgeDelays = "purges and drops wait until the metadata leader has led for
 
 // graceOwners are the flags that say whose grace a command is about.
 type graceOwners struct {
-	Tenant     string `name:"tenant" xor:"tenants" nonempty:"" placeholder:"NAME" help:"The tenant, if multi-tenancy is on."`
+	Tenant     string `name:"tenant" xor:"tenants" nonempty:"" placeholder:"NAME" help:"The tenant (default: anonymous, unless multi_tenancy.enabled is set)."`
 	Policy     string `name:"policy" xor:"tenants" nonempty:"" placeholder:"NAME" help:"A policy whose retention was shortened."`
 	AllTenants bool   `name:"all-tenants" xor:"tenants" help:"All tenants and policies. Any of them can keep a whole day."`
 }

@@ -285,7 +285,7 @@ func TestASealedFileIsImportedWithoutMetadata(t *testing.T) {
 	}
 
 	single := newSite(t, false)
-	_, err = single.take(t, "--metadata="+dump, file)
+	_, err = single.take(t, "--metadata="+dump, "--tenant-header=X-Other", file)
 	require.ErrorContains(t, err, "the server ignores the tenant's header")
 	_, err = single.take(t, "--metadata="+dump, single.settings.DataDir)
 	require.ErrorContains(t, err, "the dump is of cluster")
@@ -300,6 +300,12 @@ func TestASealedFileIsImportedWithoutMetadata(t *testing.T) {
 	out, err = single.take(t, cut)
 	require.ErrorContains(t, err, "could not be read")
 	require.Contains(t, out, "unreadable: all of "+cut)
+
+	_, err = single.take(t, "--metadata="+dump, file)
+	require.NoError(t, err)
+	require.Equal(t, all(from, "b"), all(single, "b"))
+	_, err = single.take(t, "--tenant-id=2", file)
+	require.ErrorContains(t, err, "the server has several tenants")
 }
 
 func TestProtocol37AnImportTakesNoNumberThatWasGivenAgainAndNoOutvotedReplica(t *testing.T) {

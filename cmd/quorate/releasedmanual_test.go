@@ -88,7 +88,7 @@ func loadExample(t *testing.T, kind, content string) (err error) {
 	case kindTenants:
 		_, err = registry.ReadFile(file)
 	case kindTokens:
-		_, err = access.ReadFile(file, true)
+		_, err = access.ReadFile(file)
 	case kindRules:
 		err = node.CheckRuleFiles(&settings)
 	case kindBucket:

@@ -108,7 +108,7 @@ type Cluster struct {
 type MultiTenancy struct {
 	Enabled bool
 	Header  string
-	// DefaultTenant is the tenant of requests without the header; empty means that they are rejected.
+	// DefaultTenant is the tenant of requests without the header. If it is empty, Enabled rejects them.
 	DefaultTenant string
 	// CreateTenants creates a tenant at its first write.
 	CreateTenants bool

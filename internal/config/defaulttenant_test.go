@@ -8,12 +8,12 @@ import (
 
 func TestADefaultTenantIsOneThatCanGetSamples(t *testing.T) {
 	for name, c := range map[string]struct{ section, says string }{
-		"a name":                  {section: "{enabled: true, default_tenant: default-tenant}"},
-		"none":                    {section: "{enabled: true, default_tenant: ''}"},
-		"the single tenant":       {section: "{default_tenant: anonymous}"},
-		"several tenants":         {"{enabled: true, default_tenant: 'a|b'}", "has the character '|'"},
-		"a reserved name":         {"{enabled: true, default_tenant: __a}", "reserved"},
-		"multi-tenancy being off": {"{default_tenant: acme}", "multi_tenancy.default_tenant: it needs multi_tenancy.enabled: true"},
+		"a name":             {section: "{enabled: true, default_tenant: default-tenant}"},
+		"none":               {section: "{enabled: true, default_tenant: ''}"},
+		"the single tenant":  {section: "{default_tenant: anonymous}"},
+		"several tenants":    {"{enabled: true, default_tenant: 'a|b'}", "has the character '|'"},
+		"a reserved name":    {"{enabled: true, default_tenant: __a}", "reserved"},
+		"an optional header": {section: "{default_tenant: acme}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Load(write(t, "multi_tenancy: "+c.section))
@@ -24,11 +24,4 @@ func TestADefaultTenantIsOneThatCanGetSamples(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestADefaultTenantThatWaitsForMultiTenancyFailsNoReload(t *testing.T) {
-	path := write(t, "multi_tenancy: {enabled: true, default_tenant: acme}")
-	done, err := NewLive(Default(), func() (Config, error) { return Load(path) }).Reload(nil)
-	require.NoError(t, err)
-	require.Equal(t, []Change{{Setting: "multi_tenancy.enabled", From: "false", To: "true"}}, done.Kept)
 }

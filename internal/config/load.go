@@ -55,7 +55,6 @@ func LoadExpanded(path string, env Environment, overrides ...Override) (Config, 
 	l.checkRetentions()
 	l.noteRepeatedOptions()
 	l.checkTogether()
-	l.checkDefaultTenant()
 	if len(l.errs) > 0 {
 		for _, doubt := range l.config.Doubts() { // it may be the cause
 			l.errs = append(l.errs, errors.New(doubt))

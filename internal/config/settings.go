@@ -102,11 +102,11 @@ func listenerSettings(c *Config) []setting {
 			textValue{&c.Admin.Listen, "address", "`host:port` on loopback", checkLoopback}},
 		{"admin.allowed_hosts", "Like `http.allowed_hosts`, but empty allows only IP addresses and `localhost`.",
 			list{textValue{&c.Admin.AllowedHosts, "names", "`name,name,…`, or empty", checkHosts}}},
-		{"multi_tenancy.enabled", "Requires requests to name their tenant. Otherwise all belong to `anonymous`, whatever their header.",
+		{"multi_tenancy.enabled", "Requires requests to name their tenant. It also gives each tenant a subdirectory of `ruler.directory`.",
 			boolValue{&c.MultiTenancy.Enabled}},
 		{"multi_tenancy.header", "The header that names the tenant.",
 			textValue{&c.MultiTenancy.Header, "header name", "a valid HTTP header name", checkHeaderName}},
-		{"multi_tenancy.default_tenant", "The tenant of [requests without the header](tenants.md#a-default-tenant). If it is empty, they get a 401.",
+		{"multi_tenancy.default_tenant", "The tenant of [requests without the header](tenants.md#a-default-tenant). If it is empty, they belong to `anonymous`, or get a 401 with `multi_tenancy.enabled`.",
 			live{textValue{&c.MultiTenancy.DefaultTenant, "name", "a tenant's name, or empty", checkDefaultTenantName}}},
 		{"multi_tenancy.create_tenants", "Creates a tenant at its first write. Otherwise that write gets a 404.",
 			live{boolValue{&c.MultiTenancy.CreateTenants}}},
@@ -157,7 +157,7 @@ func rulerSettings(r *Ruler) []setting {
 			labelsValue{textValue{&r.ExternalLabels, "labels", "`name=value,…`, or empty", checkLabels}}},
 		{"ruler.external_url", "The server's public URL, for [links in notifications](rules.md#links) and `$externalURL`.",
 			textValue{&r.ExternalURL, "URL", "`http://host:port/path`, or empty", checkURL}},
-		{"ruler.tenant_label", "The label that names the tenant in notifications.",
+		{"ruler.tenant_label", "The label that names the tenant in all notifications. If it is empty, that is `__tenant_id__`, which the tenant `anonymous` does not get.",
 			textValue{&r.TenantLabel, "label name", "letters, digits and `_`, or empty", checkTenantLabel}},
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/archive"
@@ -19,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/metasvc"
 )
 
 // archiveCacheName is the file in the data directory with the cache of the archive.
@@ -82,8 +80,6 @@ func (a *archiver) openBackups(ctx context.Context, m *member, replicas *lifecyc
 // report returns what the node says about its archives.
 func (a *archiver) report() problems.Archive {
 	r := problems.Archive{URL: a.mount.URL(), Rounds: a.backups.Status(), Taking: a.taker.Status()}
-	r.HidesTenants = a.meta.Client.Map().Cluster.OnHold() && !a.settings.MultiTenancy.Enabled &&
-		slices.ContainsFunc(a.meta.Client.Tenants(), func(t metasvc.Tenant) bool { return t.Name != quorate.AnonymousTenant && t.Deleted == 0 })
 	own, origin := a.mount.Away()
 	if own != nil {
 		r.Away, r.NoMarker = own.Error(), errors.Is(own, mount.ErrNoMarker)

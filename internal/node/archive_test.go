@@ -379,7 +379,7 @@ func TestARestoreTakesATimeOrOneTenant(t *testing.T) {
 
 	single := s.restoring(1, config.Restore{})[0]
 	single.MultiTenancy.Enabled = false
-	awaitProblemWith(t, s.start(single)[0], "restore/hold", "multi_tenancy.enabled is off")
+	require.NotEmpty(t, exported(t, s.start(single)[0], "acme"))
 
 	for text, r := range map[string]config.Restore{
 		`there is no backup "x"`: {Backup: "x"}, `has no tenant "x"`: {Tenant: "x"}, "there is no point before": {Before: "1000"},

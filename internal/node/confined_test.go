@@ -289,7 +289,7 @@ func TestProtocol48StreamsEndWhenTheSelectorsChange(t *testing.T) {
 	t.Parallel()
 	s := startTeams(t)
 	declare := func(selectors string) {
-		file, err := access.ReadFile(mountTokens(t, t.TempDir(), "tokens: {app: {secret: "+declaredSecret+", scopes: [read, write], tenants: [acme]"+selectors+"}}"), true)
+		file, err := access.ReadFile(mountTokens(t, t.TempDir(), "tokens: {app: {secret: "+declaredSecret+", scopes: [read, write], tenants: [acme]"+selectors+"}}"))
 		require.NoError(t, err)
 		s.listeners.access.File().Use(file)
 	}

@@ -51,7 +51,7 @@ func (l *listeners) bind(ctx context.Context, s *config.Config, live *config.Liv
 
 // ReadTokens reads the tokens file of the settings, if they have one.
 func ReadTokens(s *config.Config) (access.File, error) {
-	file, err := access.ReadFile(s.Access.TokensFile, s.MultiTenancy.Enabled)
+	file, err := access.ReadFile(s.Access.TokensFile)
 	if err != nil {
 		return file, fmt.Errorf("access.tokens_file: %w", err)
 	}

@@ -128,13 +128,12 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 // one, until the context ends.
 func (n *Node) followTenantsFile(ctx context.Context) {
 	follower := registry.Follower{
-		Registry:    registry.Registry{Client: n.meta.Client},
-		MultiTenant: n.settings.MultiTenancy.Enabled,
-		Path:        n.reloader.tenantsFile,
-		Leads:       func() bool { _, leads := n.meta.LeadingSince(); return leads },
-		Applied:     func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
-		Now:         n.options.Now,
-		Logger:      n.logger,
+		Registry: registry.Registry{Client: n.meta.Client},
+		Path:     n.reloader.tenantsFile,
+		Leads:    func() bool { _, leads := n.meta.LeadingSince(); return leads },
+		Applied:  func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
+		Now:      n.options.Now,
+		Logger:   n.logger,
 	}
 	follower.Run(ctx)
 }

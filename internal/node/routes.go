@@ -340,7 +340,7 @@ func (t *routeTable) adminRoutes() []route {
 	// Prometheus has this route, but Quorate makes no snapshots. Use [backups](backup.md) or an [export](export.md).
 	// Section: Deleting series
 	// Answer: always a 404.
-	deletions := t.handlers.Load().queries.AdminHandler()
+	deletions := t.listeners.access.RequireTenant(t.handlers.Load().queries.AdminHandler())
 	for _, prefix := range promql.Prefixes() {
 		routes = append(routes, route{pattern: prefix + "/admin/tsdb/", need: access.Delete, handler: deletions, confinable: true})
 	}

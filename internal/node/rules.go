@@ -66,15 +66,12 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 	if err != nil {
 		return nil, err
 	}
-	to := notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: s.settings.Ruler.TenantLabel}
+	to := notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: s.settings.Ruler.TenantLabel, Tenancy: tenancyOf(s.settings)}
 	var externalURL *url.URL
 	if text := s.settings.Ruler.ExternalURL; text != "" {
 		if externalURL, err = url.Parse(text); err != nil {
 			return nil, err
 		}
-	}
-	if s.settings.MultiTenancy.Enabled {
-		to.TenantHeader = tenancyOf(s.settings).HeaderName()
 	}
 	return ruler.New(ruler.Config{
 		Metadata: s.meta.Client,
@@ -90,8 +87,6 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 		Notify:      to,
 		ExternalURL: externalURL,
 		Console:     s.settings.HTTP.Console,
-		MultiTenant: s.settings.MultiTenancy.Enabled,
-		Served:      func(tenant string) bool { return s.settings.MultiTenancy.Enabled || tenant == quorate.AnonymousTenant },
 		Logger:      o.Logger,
 		Registerer:  o.Registry,
 	})
@@ -120,7 +115,7 @@ func (s *ruleService) failingRules() map[metasvc.RuleGroupID]problems.FailingRul
 // notifications returns how the node does with the alerts of its rules.
 func (s *ruleService) notifications() problems.Notifications {
 	status := s.ruler.Notifier().Status()
-	report := problems.Notifications{Undelivered: make(map[string]problems.Undelivered), Unlabelled: status.Unlabelled[:min(2, len(status.Unlabelled))]}
+	report := problems.Notifications{Undelivered: make(map[string]problems.Undelivered)}
 	for to, u := range status.Undelivered {
 		report.Undelivered[to] = problems.Undelivered(u)
 	}

@@ -130,7 +130,7 @@ rules:
 	setRules(t, server, "acme", "node%2Frules.yml", group)
 	setRules(t, server, "globex", "node%2Frules.yml", group)
 	testwait.For(t, "an alert", func() bool { return receiver.told("acme/TooMuch") != "" })
-	if got, want := receiver.told("acme/TooMuch"), "map[alertname:TooMuch job:a region:eu severity:page] map[where:eu]"; got != want {
+	if got, want := receiver.told("acme/TooMuch"), "map[__tenant_id__:acme alertname:TooMuch job:a region:eu severity:page] map[where:eu]"; got != want {
 		t.Errorf("the notification says %s, want %s", got, want)
 	}
 	for tenant, want := range map[string]string{"acme": `map[__name__:job:m:double job:a] 40`, "globex": `map[__name__:job:m:double job:a] 2`} {

@@ -113,16 +113,16 @@ func TestProtocol31AnEvaluationWithoutMapLeaseHasNoResults(t *testing.T) {
 	})
 }
 
-func TestRulesOfATenantThatNobodyCanNameRest(t *testing.T) {
+func TestRulesOfADeletedTenantRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.hidden.Store(true)
+		w.deleted.Store(true)
 		defer w.evaluate(t, "n1", groupWith("- {record: recorded, expr: m}\n- {alert: AtOnce, expr: m}\n"))()
 		pass(t, 5*time.Minute)
 		if samples, sent := len(w.times(t, "recorded")), w.wasSent(); samples+len(sent) > 0 {
 			t.Errorf("%d samples were written and %q sent", samples, sent)
 		}
-		w.hidden.Store(false)
+		w.deleted.Store(false)
 		pass(t, 5*time.Minute)
 		if len(w.times(t, "recorded")) != 5 || len(w.wasSent()) != 1 {
 			t.Error("the rules do not go on afterwards")

@@ -236,9 +236,8 @@ func (e *evaluation) query(ctx context.Context, expression string, at time.Time)
 	return e.ruler.config.Query(ctx, tenant.Name, expression, at)
 }
 
-// served reports whether a tenant's rules are evaluated: not while it is deleted, and not if
-// requests cannot name it.
+// served reports whether a tenant's rules are evaluated: not while it is deleted.
 func (r *Ruler) served(ctx context.Context, tenant quorate.TenantID) bool {
 	t, _, err := r.config.Metadata.TenantByID(ctx, tenant)
-	return err == nil && t.Deleted == 0 && (r.config.Served == nil || r.config.Served(t.Name))
+	return err == nil && t.Deleted == 0
 }

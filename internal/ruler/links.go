@@ -16,7 +16,7 @@ type links struct {
 	// base is the external URL without a slash at its end.
 	base    string
 	console bool
-	// tenant is the console's parameter for the tenant, such as "&tenant=acme". It is empty without multi-tenancy.
+	// tenant is the console's parameter for the tenant, such as "&tenant=acme". A browser sends no header for it.
 	tenant string
 }
 
@@ -24,11 +24,7 @@ func (c *Config) linksOf(tenant string) links {
 	if c.ExternalURL == nil {
 		return links{}
 	}
-	l := links{base: strings.TrimRight(c.ExternalURL.String(), "/"), console: c.Console}
-	if c.MultiTenant {
-		l.tenant = "&tenant=" + url.QueryEscape(tenant) // a browser sends no header for it
-	}
-	return l
+	return links{base: strings.TrimRight(c.ExternalURL.String(), "/"), console: c.Console, tenant: "&tenant=" + url.QueryEscape(tenant)}
 }
 
 // source returns the generatorURL of an expression's alerts. It has Prometheus' form, from which some
@@ -49,7 +45,7 @@ var templateLink = regexp.MustCompile(`^(/+graph\?g0\.expr=[\w%+.~-]*&g0\.tab=[0
 // withTenant adds the tenant to the links that templates have made of $externalURL and graphLink or
 // tableLink. Those functions are Prometheus' own, and know no tenant. A link that names one keeps it.
 func (l links) withTenant(annotations labels.Labels) labels.Labels {
-	if !l.console || l.tenant == "" {
+	if !l.console {
 		return annotations
 	}
 	changed := labels.NewScratchBuilder(annotations.Len()) // a Builder would drop empty annotations

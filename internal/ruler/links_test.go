@@ -15,10 +15,9 @@ func TestTheSourceOfAnAlert(t *testing.T) {
 		config Config
 		want   string
 	}{
-		"no external URL": {Config{Console: true, MultiTenant: true}, ""},
-		"a single tenant": {Config{ExternalURL: at(""), Console: true}, "https://q.example/graph?g0.expr=" + escaped + "&g0.tab=1"},
+		"no external URL": {Config{Console: true}, ""},
 		"tenants and a path": {
-			Config{ExternalURL: at("/a b/"), Console: true, MultiTenant: true},
+			Config{ExternalURL: at("/a b/"), Console: true},
 			"https://q.example/a%20b/graph?g0.expr=" + escaped + "&g0.tab=1&tenant=it%27s%281%29",
 		},
 		"no console": {Config{ExternalURL: at("/")}, "https://q.example/api/v1/query?query=" + escaped},
@@ -31,7 +30,7 @@ func TestTheSourceOfAnAlert(t *testing.T) {
 
 func TestLinksOfTemplatesGetTheTenant(t *testing.T) {
 	const base, link = "https://q.example/q", "https://q.example/q/graph?g0.expr=up+%3D%3D+0&g0.tab=0"
-	config := Config{ExternalURL: &url.URL{Scheme: "https", Host: "q.example", Path: "/q/"}, Console: true, MultiTenant: true}
+	config := Config{ExternalURL: &url.URL{Scheme: "https", Host: "q.example", Path: "/q/"}, Console: true}
 	for name, c := range map[string]struct{ text, want string }{
 		"a link":            {link, link + "&tenant=acme"},
 		"two in a text":     {"See <" + link + "|this>,[that](" + link + ").", "See <" + link + "&tenant=acme|this>,[that](" + link + "&tenant=acme)."},
@@ -51,6 +50,4 @@ func TestLinksOfTemplatesGetTheTenant(t *testing.T) {
 			require.Equal(t, map[string]string{"a": c.want, "b": "text"}, got.Map())
 		})
 	}
-	config.MultiTenant = false
-	require.Equal(t, link, config.linksOf("anonymous").withTenant(labels.FromStrings("a", link)).Get("a"))
 }

@@ -59,10 +59,8 @@ type Config struct {
 	// ExternalURL is the address under which people reach this server, for links in
 	// notifications. Nil means that there is none.
 	ExternalURL *url.URL
-	// Console means that the links can lead to the console, and MultiTenant that they must name the tenant.
-	Console, MultiTenant bool
-	// Served reports whether requests can name a tenant.
-	Served func(tenant string) bool
+	// Console means that the links can lead to the console.
+	Console bool
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer

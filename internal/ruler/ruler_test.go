@@ -41,8 +41,8 @@ type world struct {
 	*suitestore.Model
 	writes *remote.Handler
 
-	// lost means that no node has a map lease, and hidden that nobody can name the tenant.
-	lost, hidden atomic.Bool
+	// lost means that no node has a map lease, and deleted that the tenant is deleted.
+	lost, deleted atomic.Bool
 	// full makes writes fail.
 	full atomic.Bool
 	// handlers has what answers the calls to each node.
@@ -105,7 +105,11 @@ func (m oneMap) Map() *metasvc.Map {
 func (m oneMap) MapCurrent() bool { return !m.world.lost.Load() }
 
 func (m oneMap) TenantByID(context.Context, quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error) {
-	return metasvc.Tenant{ID: tenant, Name: "acme"}, m.Map(), nil
+	record := metasvc.Tenant{ID: tenant, Name: "acme"}
+	if m.world.deleted.Load() {
+		record.Deleted = 1
+	}
+	return record, m.Map(), nil
 }
 
 func (oneMap) Tenant(context.Context, string) (metasvc.Tenant, bool, error) {
@@ -209,7 +213,6 @@ func (w *world) start(t *testing.T, m oneMap) (stop func()) {
 			}
 			return w.query(expression, at)
 		},
-		Served:  func(string) bool { return !w.hidden.Load() },
 		Samples: func(of quorate.TenantID) storage.Queryable { return promql.ForTenant(w, of) },
 	})
 	if err != nil {

@@ -34,7 +34,7 @@ var readers = map[string]reader{
 	"tokens": {"tokens:\n  t:\n", []string{"KEY1", "scopes", "KEY2", "tenants", "ONE", "[read]", "TWO", "[write]",
 		"REST", "secret: " + access.SecretPrefix + "0123456789abcdefghijklmnopqrstuv"},
 		func(t *testing.T, text string) (any, error) {
-			file, err := access.ReadFile(save(t, text), true)
+			file, err := access.ReadFile(save(t, text))
 			return file.Digest, err
 		}},
 	"tenants": {"overrides:\n  a:\n", []string{"KEY1", "ingestion_rate", "KEY2", "request_rate", "ONE", "1", "TWO", "2"},

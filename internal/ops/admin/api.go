@@ -75,7 +75,7 @@ type Config struct {
 	Reader *reader.Reader
 	// Retentions reports the effect of retentions.
 	Retentions retentionreport.Reporter
-	// MultiTenant reports whether requests name their tenants.
+	// MultiTenant reports whether requests must name their tenants.
 	MultiTenant bool
 	// Limits returns the limits of a tenant, and its current name.
 	Limits func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)

@@ -105,10 +105,13 @@ type retentionAPI struct {
 	now         func() time.Time
 }
 
-var errNoTenant = quorate.Errorf(quorate.Invalid, "multi-tenancy is on, so name the tenant: tenant=NAME, or --tenant in ctl")
+var errNoTenant = quorate.Errorf(quorate.Invalid, "multi_tenancy.enabled is set, so name the tenant: tenant=NAME, or --tenant in ctl")
 
-// find returns the current record of a tenant. Without multi-tenancy, the name may be empty. That
-// tenant has the ID 0 until its first sample.
+// hasTenants reports whether the cluster is meant for other tenants than the anonymous one, or has some.
+func (a *retentionAPI) hasTenants() bool { return a.multiTenant || a.client.HasNamedTenants() }
+
+// find returns the current record of a tenant. Unless names are required, an empty one means the anonymous tenant.
+// That tenant has the ID 0 until its first sample.
 func (a *retentionAPI) find(ctx context.Context, name string) (metasvc.Tenant, error) {
 	if name == "" && a.multiTenant {
 		return metasvc.Tenant{}, errNoTenant

@@ -29,7 +29,7 @@ type graces struct {
 }
 
 // gracesOf returns the graces that a request names. That of a policy comes with all tenants, and with the
-// only tenant of a cluster without multi-tenancy.
+// anonymous tenant if that is alone.
 func (a *retentionAPI) gracesOf(r *http.Request) (g graces, _ error) {
 	name, value, err := onlyParameter(r, "tenant", "policy", "all_tenants")
 	if err != nil {
@@ -56,7 +56,8 @@ func (a *retentionAPI) gracesOf(r *http.Request) (g graces, _ error) {
 		if err != nil {
 			return g, err
 		}
-		if g.tenants = append(g.tenants, t); !a.multiTenant {
+		g.tenants = append(g.tenants, t)
+		if !a.hasTenants() {
 			g.policies = a.client.Map().Policies()
 		}
 	}

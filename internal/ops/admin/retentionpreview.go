@@ -83,7 +83,7 @@ func (a *retentionAPI) effects(ctx context.Context, tenants []metasvc.Tenant, ch
 		}
 		reports = append(reports, report)
 		for _, text := range report.Warnings() {
-			if a.multiTenant {
+			if a.hasTenants() {
 				text = fmt.Sprintf("tenant %q: %s", t.Name, text)
 			}
 			warnings = append(warnings, text)

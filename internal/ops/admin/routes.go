@@ -107,7 +107,7 @@ func (a *API) nodeRoutes() endpoints {
 }
 
 // Section: Tenants
-// The parameter `tenant` is a tenant's name. Without [multi-tenancy](tenants.md), the only tenant is `anonymous`.
+// The parameter `tenant` is a tenant's name. Requests that name no [tenant](tenants.md) write to `anonymous`.
 func (a *API) tenantRoutes() endpoints {
 	return endpoints{
 		// Lists the tenants.
@@ -255,7 +255,7 @@ func (a *API) policyRoutes() endpoints {
 }
 
 // Section: Retention
-// [retention.md](retention.md) explains filters, the grace and leftovers. Without multi-tenancy, `tenant` may be left out.
+// [retention.md](retention.md) explains filters, the grace and leftovers. Without `multi_tenancy.enabled`, `tenant` defaults to `anonymous`.
 // Except for `GET retention`, these routes reject unknown parameters.
 func (a *API) retentionRoutes() endpoints {
 	leftovers := leftoverAPI{a.retention.tenancy}
@@ -313,7 +313,7 @@ func (a *API) retentionRoutes() endpoints {
 }
 
 // Section: Metrics
-// [usage.md](usage.md) explains what counts as cost and as use. Without multi-tenancy, `tenant` may be left out.
+// [usage.md](usage.md) explains what counts as cost and as use. Without `multi_tenancy.enabled`, `tenant` defaults to `anonymous`.
 func (a *API) metricRoutes() endpoints {
 	return endpoints{
 		// Lists metrics with their cost and use.

@@ -22,8 +22,6 @@ type Archive struct {
 	OriginAway string `json:"origin_away,omitempty"`
 	// NoMarker means that the store answers, and lacks the archive.
 	NoMarker bool `json:"no_marker,omitempty"`
-	// HidesTenants means that the restored cluster has named tenants, and the node has no multi-tenancy.
-	HidesTenants bool `json:"hides_tenants,omitempty"`
 	// Rounds is nil unless it writes the points.
 	Rounds *archive.Progress `json:"rounds,omitempty"`
 	// Taking is zero unless it takes a fork back.

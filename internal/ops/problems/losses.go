@@ -84,7 +84,7 @@ func remedyOf(reason ledger.Reason) string {
 	return "Correct the sender, or set the limit if the example names one."
 }
 
-// ofTenant returns the words that name a tenant after a noun. Without multi-tenancy, there are none.
+// ofTenant returns the words that name a tenant after a noun. The anonymous tenant has none.
 func ofTenant(t Tenant) string {
 	if t.Name == quorate.AnonymousTenant {
 		return ""

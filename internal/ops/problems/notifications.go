@@ -12,8 +12,6 @@ import (
 type Notifications struct {
 	// Undelivered is by the URL of the Alertmanager. The empty URL has firing alerts that were not sent.
 	Undelivered map[string]Undelivered `json:"undelivered,omitempty"`
-	// Unlabelled are up to two of the tenants that notify without ruler.tenant_label.
-	Unlabelled []quorate.TenantID `json:"unlabelled,omitempty"`
 }
 
 // Undelivered describes the alerts that have not reached an Alertmanager.
@@ -28,11 +26,9 @@ type Undelivered struct {
 // alertsPrefix begins the IDs of the problems of notifications.
 const alertsPrefix = "alerts/"
 
-// notifications adds one problem for each Alertmanager that lacks alerts, and one if it cannot tell
-// tenants apart.
+// notifications adds one problem for each Alertmanager that lacks alerts.
 func (f *finder) notifications() {
 	sums, nodes := make(map[string]Undelivered), make(map[string][]string)
-	unlabelled := make(map[quorate.TenantID]bool)
 	for _, n := range f.Map.Nodes() {
 		report := f.Reports[n.ID].Notifications
 		for to, u := range report.Undelivered {
@@ -40,19 +36,9 @@ func (f *finder) notifications() {
 			sums[to] = Undelivered{Alerts: sum.Alerts + u.Alerts, Tenants: append(sum.Tenants, u.Tenants...), Why: u.Why, Down: sum.Down || u.Down}
 			nodes[to] = append(nodes[to], n.ID.Name)
 		}
-		for _, tenant := range report.Unlabelled {
-			unlabelled[tenant] = true
-		}
 	}
 	for _, to := range slices.Sorted(maps.Keys(sums)) {
 		f.add(undelivered(to, sums[to], nodes[to]))
-	}
-	if len(unlabelled) > 1 {
-		f.add(Problem{
-			ID: alertsPrefix + "unlabelled", Level: Attention, What: "Several tenants send alerts without a label that names the tenant",
-			Effect: "Prometheus' Alertmanager merges alerts with equal labels, so one tenant can resolve the alert of another.",
-			Todo:   "Set ruler.tenant_label on all nodes, and restart them one by one.",
-		})
 	}
 }
 

@@ -41,13 +41,3 @@ func TestUndeliveredAlertsAreOneProblemOfTheirAlertmanager(t *testing.T) {
 		t.Errorf("a tenant without alerts reads %+v", other)
 	}
 }
-
-func TestSeveralTenantsNeedTheTenantLabel(t *testing.T) {
-	first, second := Notifications{Unlabelled: []quorate.TenantID{1}}, Notifications{Unlabelled: []quorate.TenantID{2}}
-	if found := notifying(t, first, first); len(found) > 0 {
-		t.Errorf("one tenant on two nodes: %+v", found)
-	}
-	if found := notifying(t, first, second); len(found) != 1 || !strings.Contains(found[0].Todo, "ruler.tenant_label") {
-		t.Errorf("two tenants on two nodes: %+v", found)
-	}
-}

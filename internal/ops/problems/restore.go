@@ -77,9 +77,6 @@ func (f *finder) hold() {
 		Effect: "Writes and queries work. Backups, retention, purges, rules and forwarders wait.",
 		Todo:   "Check the samples, and the retention of each policy and tenant. Unless this is a drill, end the hold.", Command: "quorate ctl restore finish",
 	}
-	if f.Reports[f.Self].Archive.HidesTenants {
-		p.Effect += " The samples of named tenants cannot be queried, since multi_tenancy.enabled is off."
-	}
 	if len(origin.Notes) > 0 {
 		p.Effect += " Note that " + strings.Join(origin.Notes, "; ") + "."
 	}

@@ -40,8 +40,6 @@ func (b *backlog) remove(alerts ...*notifier.Alert) {
 // account is what is known of a tenant's alerts.
 type account struct {
 	backlogs map[string]*backlog // by the URL of the Alertmanager
-	// notifies means that a request has been made.
-	notifies bool
 	// noClient means that no request can be made, for example because a file for TLS is gone.
 	noClient bool
 }
@@ -100,7 +98,6 @@ func (l *ledger) noteRequest(tenant quorate.TenantID, r *http.Request, failure e
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a, to := l.accountLocked(tenant), r.URL.String()
-	a.notifies = true
 	if failure != nil {
 		a.add(to, fmt.Sprintf("%.500s", failure), alertsOf(r)...)
 		a.backlogs[to].down = !errors.Is(failure, errInvalid)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/notifier"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
 // drainTimeout bounds how long Close waits for Alertmanagers.
@@ -28,9 +28,10 @@ type Config struct {
 	Alerting config.AlertingConfig
 	// ExternalLabels are added to alerts that lack them.
 	ExternalLabels labels.Labels
-	// TenantLabel names the tenant in each alert, and TenantHeader in each request. Empty means
-	// that none does.
-	TenantLabel, TenantHeader string
+	// TenantLabel names the tenant in each alert. Empty means defaultTenantLabel, and none for the anonymous tenant.
+	TenantLabel string
+	// Tenancy has the header that names the tenant in each request.
+	Tenancy tenancy.Config
 }
 
 // Notifier sends the alerts of all tenants of a node. It is safe for concurrent use.
@@ -56,10 +57,8 @@ func New(c Config, logger *slog.Logger, registerer prometheus.Registerer) (*Noti
 	n := &Notifier{config: c, logger: logger, outboxes: make(map[quorate.TenantID]*outbox), ended: make(chan struct{})}
 	n.ledger.accounts = make(map[quorate.TenantID]*account)
 	n.targets.Store(new(targets))
-	err := c.checkHeaders()
-	if err == nil {
-		n.resolver, err = newManager(c.Alerting.AlertmanagerConfigs, new(notifier.Options), slog.New(slog.DiscardHandler))
-	}
+	var err error
+	n.resolver, err = newManager(c.Alerting.AlertmanagerConfigs, new(notifier.Options), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, fmt.Errorf("alerting: %w", err)
 	}
@@ -67,21 +66,6 @@ func New(c Config, logger *slog.Logger, registerer prometheus.Registerer) (*Noti
 		return nil, err
 	}
 	return n, nil
-}
-
-// checkHeaders rejects a header that would give each request a second tenant.
-func (c Config) checkHeaders() error {
-	for _, entry := range c.Alerting.AlertmanagerConfigs {
-		if entry.HTTPClientConfig.HTTPHeaders == nil {
-			continue
-		}
-		for name := range entry.HTTPClientConfig.HTTPHeaders.Headers {
-			if strings.EqualFold(name, c.TenantHeader) {
-				return fmt.Errorf("http_headers must not have %s: with multi-tenancy, it names the tenant of the alerts", name)
-			}
-		}
-	}
-	return nil
 }
 
 // Start finds the Alertmanagers, and follows them until the context ends. It waits a few seconds at
@@ -129,9 +113,7 @@ func (c Config) labelled(tenant string, alerts []*notifier.Alert) (kept []*notif
 	for _, a := range alerts {
 		b := labels.NewBuilder(c.ExternalLabels)
 		a.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
-		if c.TenantLabel != "" {
-			b.Set(c.TenantLabel, tenant) // over the rule's own, so that no tenant can pose as another
-		}
+		c.labelTenant(b, tenant)
 		if relabel.ProcessBuilder(b, c.Alerting.AlertRelabelConfigs...) {
 			final := *a
 			final.Labels = b.Labels()

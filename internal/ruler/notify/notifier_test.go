@@ -152,7 +152,7 @@ alertmanagers:
 `, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.Certificate().Raw}), a.Listener.Addr())
 	n.Send(1, "bakery", firing("A"))
 	n.Send(2, "dairy", append(firing("Noise"), firing("A", "tenant", "bakery", "site", "us")...))
-	a.await(t, `Bearer hunter2{alertname="A", site="eu", tenant="bakery"}`, `Bearer hunter2{alertname="A", site="us", tenant="dairy"}`)
+	a.await(t, `Bearer hunter2{alertname="A", original_tenant="bakery", site="us", tenant="dairy"}`, `Bearer hunter2{alertname="A", site="eu", tenant="bakery"}`)
 	if len(n.Alertmanagers()) != 1 || len(n.DroppedAlertmanagers()) != 1 {
 		t.Errorf("active are %v, and dropped %v", n.Alertmanagers(), n.DroppedAlertmanagers())
 	}
@@ -167,12 +167,12 @@ func TestAnAlertIsUndeliveredUntilItArrives(t *testing.T) {
 	} {
 		a := newAlertmanager(t, httptest.NewServer, status)
 		n := start(t, Config{}, `alertmanagers: [{authorization: {credentials: hunter2}, static_configs: [{targets: [%q]}]}]`, a.Listener.Addr())
-		n.Send(1, "bakery", firing("A"))
+		n.Send(1, quorate.AnonymousTenant, firing("A"))
 		awaitUndelivered(t, n, want)
 		a.answer(http.StatusOK)
-		n.Send(1, "bakery", firing("Other"))
+		n.Send(1, quorate.AnonymousTenant, firing("Other"))
 		awaitUndelivered(t, n, Undelivered{Alerts: 1})
-		n.Send(1, "bakery", firing("A"))
+		n.Send(1, quorate.AnonymousTenant, firing("A"))
 		awaitUndelivered(t, n, Undelivered{})
 	}
 }
@@ -180,11 +180,11 @@ func TestAnAlertIsUndeliveredUntilItArrives(t *testing.T) {
 func TestAlertingIsDownWhenTheLastAlertmanagerIs(t *testing.T) {
 	a, b := newAlertmanager(t, httptest.NewServer, http.StatusOK), newAlertmanager(t, httptest.NewServer, http.StatusBadGateway)
 	n := start(t, Config{}, `alertmanagers: [{static_configs: [{targets: [%q, %q]}]}]`, a.Listener.Addr(), b.Listener.Addr())
-	n.Send(1, "bakery", firing("A"))
+	n.Send(1, quorate.AnonymousTenant, firing("A"))
 	a.await(t, `{alertname="A"}`)
 	awaitUndelivered(t, n, Undelivered{Alerts: 1, Why: "502"})
 	a.answer(http.StatusBadGateway)
-	n.Send(1, "bakery", append(firing("A"), firing("B")...)) // B shows that both requests have ended
+	n.Send(1, quorate.AnonymousTenant, append(firing("A"), firing("B")...)) // B shows that both requests have ended
 	awaitUndelivered(t, n, Undelivered{Alerts: 4, Down: true})
 	n.Keep(nil)
 	awaitUndelivered(t, n, Undelivered{})
@@ -200,10 +200,10 @@ func TestFiringAlertsWithoutAnAlertmanagerAreUndelivered(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := start(t, Config{}, "%s", alerting)
-			n.Send(1, "bakery", append(firing("OfADeletedRule"), firing("Ends")...))
+			n.Send(1, quorate.AnonymousTenant, append(firing("OfADeletedRule"), firing("Ends")...))
 			ended := firing("Ends")
 			ended[0].EndsAt = time.Now()
-			n.Send(1, "bakery", ended)
+			n.Send(1, quorate.AnonymousTenant, ended)
 			for _, then := range []Undelivered{want, {}} { // the alert is valid for an hour
 				if err := waiting.For(t.Context(), 40*time.Minute); err != nil {
 					t.Fatal(err)
@@ -221,7 +221,7 @@ func TestAFullQueueIsReported(t *testing.T) {
 	for i := range queuedAlerts + 1 {
 		storm = append(storm, firing(strconv.Itoa(i))...)
 	}
-	n.Send(1, "bakery", storm)
+	n.Send(1, quorate.AnonymousTenant, storm)
 	awaitUndelivered(t, n, Undelivered{Alerts: len(storm), Why: "the oldest are dropped"})
 }
 
@@ -241,37 +241,18 @@ func TestAlertsFollowTheDiscovery(t *testing.T) {
 		}
 		return nil
 	})
-	n.Send(1, "bakery", firing("A"))
+	n.Send(1, quorate.AnonymousTenant, firing("A"))
 	awaitUndelivered(t, n, Undelivered{Alerts: 1, Why: "502", Down: true})
 	list(next)
 	awaitUndelivered(t, n, Undelivered{Alerts: 1})
-	n.Send(1, "bakery", firing("A"))
+	n.Send(1, quorate.AnonymousTenant, firing("A"))
 	next.await(t, `{alertname="A"}`)
 	awaitUndelivered(t, n, Undelivered{})
 }
 
-func TestTenantsThatNotifyWithoutALabelAreListed(t *testing.T) {
-	a := newAlertmanager(t, httptest.NewServer, http.StatusBadGateway)
-	for label, want := range map[string][]quorate.TenantID{"": {1, 2}, "tenant": nil} {
-		n := start(t, Config{TenantLabel: label}, `alertmanagers: [{static_configs: [{targets: [%q]}]}]`, a.Listener.Addr())
-		n.Send(1, "bakery", firing("A"))
-		n.Send(2, "dairy", firing("A"))
-		awaitUndelivered(t, n, Undelivered{Alerts: 2, Down: true})
-		if got := n.Status().Unlabelled; !slices.Equal(got, want) {
-			t.Errorf("with the label %q, unlabelled are %v", label, got)
-		}
-	}
-}
-
 func TestAnUnusableClientFailsTheStart(t *testing.T) {
-	for entry, want := range map[string]string{
-		`{tls_config: {ca_file: missing.pem}}`:             "missing.pem",
-		`{http_headers: {x-scope-orgid: {values: [all]}}}`: "must not have x-scope-orgid",
-	} {
-		if _, err := create(t, Config{TenantHeader: "X-Scope-OrgID"}, "alertmanagers: ["+entry+"]"); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: %v", entry, err)
-		}
-	}
+	_, err := create(t, Config{}, "alertmanagers: [{tls_config: {ca_file: missing.pem}}]")
+	require.ErrorContains(t, err, "missing.pem")
 }
 
 func TestAlertingIsDownWhileATenantHasNoClient(t *testing.T) {
@@ -280,10 +261,10 @@ func TestAlertingIsDownWhileATenantHasNoClient(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, ca, 0o600))
 	n := start(t, Config{}, `alertmanagers: [{scheme: https, tls_config: {ca_file: %q}, static_configs: [{targets: [%q]}]}]`, file, a.Listener.Addr())
 	require.NoError(t, os.Remove(file))
-	n.Send(1, "bakery", append(firing("A"), firing("B")...))
+	n.Send(1, quorate.AnonymousTenant, append(firing("A"), firing("B")...))
 	require.True(t, n.Status().Undelivered[unqueued].Down)
 	require.NoError(t, os.WriteFile(file, ca, 0o600))
-	n.Send(1, "bakery", firing("A"))
+	n.Send(1, quorate.AnonymousTenant, firing("A"))
 	a.await(t, `{alertname="A"}`)
 	awaitUndelivered(t, n, Undelivered{Alerts: 1, Why: "ca.pem"})
 }

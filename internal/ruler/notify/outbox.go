@@ -28,16 +28,15 @@ var (
 type outbox struct {
 	notifier *Notifier
 	tenant   quorate.TenantID
-	name     string
 	manager  *manager
 	// registry has the manager's metrics, which alone show the lengths of its queues.
 	registry *prometheus.Registry
 }
 
 func (n *Notifier) openOutbox(tenant quorate.TenantID, name string) (o *outbox, err error) {
-	o = &outbox{notifier: n, tenant: tenant, name: name, registry: prometheus.NewRegistry()}
+	o = &outbox{notifier: n, tenant: tenant, registry: prometheus.NewRegistry()}
 	options := &notifier.Options{QueueCapacity: queuedAlerts, DrainOnShutdown: true, Do: o.deliver, Registerer: o.registry}
-	if o.manager, err = newManager(n.config.Alerting.AlertmanagerConfigs, options, n.logger.With("tenant_id", uint64(tenant))); err != nil {
+	if o.manager, err = newManager(n.config.alertmanagersOf(name), options, n.logger.With("tenant_id", uint64(tenant))); err != nil {
 		return nil, err
 	}
 	n.running.Go(o.manager.run)
@@ -90,9 +89,6 @@ func (o *outbox) post(ctx context.Context, client *http.Client, r *http.Request)
 		case <-ctx.Done():
 		}
 	}()
-	if n.config.TenantHeader != "" {
-		r.Header.Set(n.config.TenantHeader, o.name)
-	}
 	answer, err := client.Do(r.WithContext(ctx))
 	if err != nil {
 		if withURL, ok := errors.AsType[*url.Error](err); ok {

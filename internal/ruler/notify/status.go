@@ -13,8 +13,6 @@ type Status struct {
 	// Undelivered is by the URL of the Alertmanager. The empty URL has the firing alerts that lack an
 	// Alertmanager, or room in a queue.
 	Undelivered map[string]Undelivered
-	// Unlabelled are the tenants that notify without a label that tells them apart, in order.
-	Unlabelled []quorate.TenantID
 }
 
 // Undelivered describes the alerts that have not reached an Alertmanager.
@@ -36,9 +34,6 @@ func (n *Notifier) Status() Status {
 	for _, tenant := range slices.Sorted(maps.Keys(n.ledger.accounts)) {
 		a := n.ledger.accounts[tenant]
 		a.prune(time.Now())
-		if a.notifies && n.config.TenantLabel == "" {
-			s.Unlabelled = append(s.Unlabelled, tenant)
-		}
 		for alertmanager, b := range a.backlogs {
 			sum := s.Undelivered[alertmanager]
 			s.Undelivered[alertmanager] = Undelivered{

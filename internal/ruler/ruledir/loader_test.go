@@ -216,7 +216,7 @@ func TestDirectoriesNameTenants(t *testing.T) {
 		n.write("globex/team/a.yml", rules("g=1"))
 		n.write("a.yml", rules("g=1"))
 		n.write("a b/a.yml", rules("g=1"))
-		n.expect("acme:a.yml:g=1 globex:team/a.yml:g=1", "a.yml: multi-tenancy is on", "a b/a.yml: tenant name")
+		n.expect("acme:a.yml:g=1 globex:team/a.yml:g=1", "a.yml: multi_tenancy.enabled is set", "a b/a.yml: tenant name")
 		n.remove("a.yml")
 		n.remove("a b")
 

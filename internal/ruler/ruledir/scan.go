@@ -145,7 +145,7 @@ func (d Directory) split(name string) (owner, namespace string) {
 func (s scanner) readFile(name string) error {
 	owner, namespace := s.split(name)
 	if namespace == "" {
-		return errors.New("multi-tenancy is on; move it to a subdirectory with the name of its tenant")
+		return errors.New("multi_tenancy.enabled is set; move it to a subdirectory with the name of its tenant")
 	}
 	if err := quorate.ValidateTenantName(owner); err != nil {
 		return err

@@ -41,7 +41,7 @@ func TestSelectorsInATokensFile(t *testing.T) {
 	for _, invalid := range []string{
 		"", "[]", "['']", "['{}']", `[{ns="a"}]`, `'{ns="a"}'`, "['ns=hush']", `['{__tenant_id__!="a"}']`, "[" + fileSecret + "]", "[" + strings.Repeat("a,", 17) + "]",
 	} {
-		_, err := ReadFile(save(t, dir, "tokens.yml", with(invalid)), true)
+		_, err := ReadFile(save(t, dir, "tokens.yml", with(invalid)))
 		require.ErrorContains(t, err, "selectors: ", invalid)
 		require.NotContains(t, err.Error(), "hush")
 	}

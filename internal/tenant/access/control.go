@@ -24,6 +24,7 @@ type Metadata interface {
 	Map() *metasvc.Map
 	Tenant(ctx context.Context, name string) (metasvc.Tenant, bool, error)
 	TenantName(id quorate.TenantID) (string, bool)
+	HasNamedTenants() bool
 }
 
 // Config configures a Control. All fields but File, DefaultTenant and Registerer are required.
@@ -44,7 +45,7 @@ type Config struct {
 	AdminAPI bool
 	// Tenancy configures how requests name their tenant.
 	Tenancy tenancy.Config
-	// DefaultTenant returns the tenant of requests without the header, or "" if there is none.
+	// DefaultTenant returns the configured tenant of requests without the header, or "".
 	DefaultTenant func() string
 	Now           func() time.Time
 	Logger        *slog.Logger
@@ -127,7 +128,7 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	if !known {
 		return from, refuse(quorate.Forbidden, reasonScope, "%s is not open to anybody", r.URL.Path)
 	}
-	if c.boundByHeader(from) && (need == AdminCluster || need == Watch && r.Header.Get(c.config.Tenancy.HeaderName()) == "") {
+	if c.boundByHeader(r, from) && (need == AdminCluster || need == Watch && !c.config.Tenancy.Names(r)) {
 		return from, refuse(quorate.Forbidden, reasonScope, "this request for %s concerns all tenants: send it to admin.listen, or with an admin token for all tenants", r.URL.Path)
 	}
 	defaulted := needed.defaults && c.addDefaultTenant(r, from)
@@ -150,8 +151,11 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 
 // boundByHeader reports whether a sender may know only about the tenants in its request's header. A
 // proxy may set the header to keep tenants apart, so a sender without a token need not be an operator.
-func (c *Control) boundByHeader(from sender) bool {
-	return from.token == nil && c.config.Tenancy.Enabled && !c.config.AdminAPI
+func (c *Control) boundByHeader(r *http.Request, from sender) bool {
+	if from.token != nil || c.config.AdminAPI {
+		return false
+	}
+	return c.config.Tenancy.Enabled || c.config.Tenancy.Names(r)
 }
 
 // authorize returns an error of kind Forbidden if a sender's token lacks what a request needs.
@@ -208,9 +212,6 @@ func (c *Control) mayName(ctx context.Context, from sender, name string) (bool, 
 // tenantsOf returns the tenants that a request speaks for, separated by "|". If it names
 // none and the token has only one, that one is added to the request.
 func (c *Control) tenantsOf(r *http.Request, from sender) string {
-	if !c.config.Tenancy.Enabled {
-		return quorate.AnonymousTenant
-	}
 	header := c.config.Tenancy.HeaderName()
 	// Endpoints refuse a header that is given twice. Here, both must be allowed.
 	named := strings.Join(r.Header.Values(header), "|")
@@ -223,6 +224,9 @@ func (c *Control) tenantsOf(r *http.Request, from sender) string {
 			r.Header.Set(header, name)
 			return name
 		}
+	}
+	if named == "" && !c.config.Tenancy.Enabled {
+		return quorate.AnonymousTenant
 	}
 	return named
 }

@@ -1,24 +1,61 @@
 package access
 
-import "net/http"
+import (
+	"net/http"
 
-// defaultTenantOf returns the default tenant if it applies to a request, and otherwise "". It does
-// not apply to an empty header, which is more likely an unset variable than a choice.
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/tenant/tenancy"
+)
+
+// defaultTenant returns the tenant of requests that name none, or "" if they are rejected.
+func (c *Control) defaultTenant() string {
+	if c.config.DefaultTenant != nil {
+		if name := c.config.DefaultTenant(); name != "" {
+			return name
+		}
+	}
+	if c.config.Tenancy.Enabled {
+		return ""
+	}
+	return quorate.AnonymousTenant
+}
+
+// defaultTenantOf returns the default tenant if it applies to a request, and otherwise "". Where the header
+// is mandatory, an empty one gets no default: it is more likely an unset variable than a choice.
 func (c *Control) defaultTenantOf(r *http.Request, from sender) string {
-	if !c.config.Tenancy.Enabled || c.config.DefaultTenant == nil || from.hasOneTenant() {
+	if from.hasOneTenant() || c.config.Tenancy.Names(r) {
 		return ""
 	}
-	name := c.config.DefaultTenant()
-	if name == "" || len(r.Header.Values(c.config.Tenancy.HeaderName())) > 0 {
+	if c.config.Tenancy.Enabled && c.hasHeader(r) {
 		return ""
 	}
-	return name
+	return c.defaultTenant()
+}
+
+func (c *Control) hasHeader(r *http.Request) bool {
+	return len(r.Header.Values(c.config.Tenancy.HeaderName())) > 0
+}
+
+// RequireTenant guards deletions, which must not reach the anonymous tenant by mistake. Also where the header is
+// optional, it rejects an empty one, and a missing one if other requests would get another tenant.
+func (c *Control) RequireTenant(next http.Handler) http.Handler {
+	mandatory := tenancy.Config{Enabled: true, Header: c.config.Tenancy.Header}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c.hasHeader(r) || c.defaultTenant() != quorate.AnonymousTenant {
+			if _, err := mandatory.FromRequest(r); err != nil {
+				httperror.Refuse(w, err)
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // addDefaultTenant writes the default tenant into a request's header if it applies, and reports whether it has.
 //
-// The handlers know no default. So the tenant that they read is the one that was authorized, on other
-// nodes and after a reload too, and a request that has passed no guard is still rejected.
+// The handlers know no configured default. So the tenant that they read is the one that was authorized, on other
+// nodes and after a reload too.
 func (c *Control) addDefaultTenant(r *http.Request, from sender) bool {
 	name := c.defaultTenantOf(r, from)
 	if name != "" {

@@ -47,7 +47,7 @@ func (f File) Tokens() []*FileToken {
 // ReadFile reads a tokens file and the files with its secrets. An empty path gives the zero File.
 // The error names the line and the rule. It quotes nothing from the file, because a typo can turn
 // a secret into any key or value.
-func ReadFile(path string, multiTenancy bool) (File, error) {
+func ReadFile(path string) (File, error) {
 	if path == "" {
 		return File{}, nil
 	}
@@ -55,7 +55,7 @@ func ReadFile(path string, multiTenancy bool) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	return fileParser{path, multiTenancy}.parse(content)
+	return fileParser{path}.parse(content)
 }
 
 // maxAliasBytes is how much text the aliases of a file may stand for.
@@ -64,10 +64,7 @@ const maxAliasBytes = 64 << 20
 var tokenName = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}$`, metasvc.MaxNameBytes))
 
 // fileParser parses the tokens file at a path.
-type fileParser struct {
-	path         string
-	multiTenancy bool
-}
+type fileParser struct{ path string }
 
 func (p fileParser) parse(content []byte) (File, error) {
 	root, err := yamlfile.Parse(p.path, content, maxAliasBytes)
@@ -146,7 +143,7 @@ func (p fileParser) set(t *FileToken, key string, value *yaml.Node) (err error) 
 	case key == "scopes":
 		t.Scopes, err = parseScopes(value)
 	case key == "tenants":
-		t.TenantNames, err = p.tenants(value)
+		t.TenantNames, err = tenants(value)
 	case key == "selectors":
 		t.Selectors, err = parseSelectors(value)
 	case value.Kind != yaml.ScalarNode:
@@ -190,7 +187,7 @@ func parseScopes(value *yaml.Node) (metasvc.Scopes, error) {
 	return scopes, nil
 }
 
-func (p fileParser) tenants(value *yaml.Node) ([]string, error) {
+func tenants(value *yaml.Node) ([]string, error) {
 	names, ok := yamlfile.Scalars(value)
 	if !ok {
 		return nil, errors.New("must be a list of names, such as [team-a, team-b]")
@@ -201,8 +198,6 @@ func (p fileParser) tenants(value *yaml.Node) ([]string, error) {
 			return nil, errors.New("patterns with * are not supported; list the names, or write `all_tenants: true`")
 		case quorate.ValidateTenantName(name) != nil:
 			return nil, fmt.Errorf("name %d must be 1 to %d letters, digits and !_.'()-, and must not begin with . or __", i+1, quorate.MaxTenantNameBytes)
-		case !p.multiTenancy && name != quorate.AnonymousTenant:
-			return nil, errors.New("needs multi_tenancy.enabled; without it, write `all_tenants: true`")
 		}
 	}
 	slices.Sort(names)

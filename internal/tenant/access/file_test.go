@@ -23,7 +23,7 @@ func edited(from, to string) string { return strings.Replace(validFile, from, to
 
 func readTokens(t testing.TB, dir, content string) File {
 	t.Helper()
-	file, err := ReadFile(save(t, dir, "tokens.yml", content), true)
+	file, err := ReadFile(save(t, dir, "tokens.yml", content))
 	require.NoError(t, err, "%q", content)
 	return file
 }
@@ -85,12 +85,10 @@ func TestAnInvalidTokensFileIsRejectedAndNotQuoted(t *testing.T) {
 		{edited("2027-06-30", "20270630"), ":6: expires: must be"},
 		{edited("2027-06-30", "1970-01-01"), ":6: expires: must be"},
 	} {
-		_, err := ReadFile(save(t, t.TempDir(), "tokens.yml", c.content), true)
+		_, err := ReadFile(save(t, t.TempDir(), "tokens.yml", c.content))
 		require.ErrorContains(t, err, c.says, c.content)
 		require.NotContains(t, err.Error(), "hush")
 	}
-	_, err := ReadFile(save(t, t.TempDir(), "tokens.yml", validFile), false)
-	require.ErrorContains(t, err, ":5: tenants: needs multi_tenancy.enabled")
 }
 
 func FuzzTokensFile(f *testing.F) {
@@ -98,7 +96,7 @@ func FuzzTokensFile(f *testing.F) {
 	f.Add("tokens: &a {a: *a, b: {secret: !hush x, all_tenants: *hush}}")
 	f.Fuzz(func(t *testing.T, content string) {
 		content = strings.ReplaceAll(content, "secret_file", "secret") // so that it opens no files
-		file, err := fileParser{"tokens.yml", true}.parse([]byte(content))
+		file, err := fileParser{"tokens.yml"}.parse([]byte(content))
 		if err != nil {
 			require.NotContains(t, err.Error(), "hush")
 		}

@@ -15,10 +15,9 @@ const pollEvery = time.Second
 
 // LiveFile has the last valid content of a node's tokens file. It is safe for concurrent use.
 type LiveFile struct {
-	multiTenancy bool
-	now          func() time.Time
-	logger       *slog.Logger
-	state        atomic.Pointer[FileState]
+	now    func() time.Time
+	logger *slog.Logger
+	state  atomic.Pointer[FileState]
 }
 
 // FileState is the file that is in effect.
@@ -36,7 +35,7 @@ func (s FileState) equal(other FileState) bool {
 }
 
 func newLiveFile(config Config) *LiveFile {
-	l := &LiveFile{multiTenancy: config.Tenancy.Enabled, now: config.Now, logger: config.Logger}
+	l := &LiveFile{now: config.Now, logger: config.Logger}
 	l.Use(config.File)
 	return l
 }
@@ -71,7 +70,7 @@ func (l *LiveFile) Run(ctx context.Context) {
 func (l *LiveFile) poll(last FileState) FileState {
 	current := l.state.Load()
 	next := FileState{Since: l.now()}
-	if next.File, next.Err = ReadFile(current.Path, l.multiTenancy); next.Err != nil {
+	if next.File, next.Err = ReadFile(current.Path); next.Err != nil {
 		next.File = current.File
 	}
 	if next.equal(*current) || !next.equal(last) || !l.state.CompareAndSwap(current, &next) {

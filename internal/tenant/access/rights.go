@@ -26,7 +26,7 @@ type Rights struct {
 	// ByHeader means that the sender sees the problems and queries of only those tenants that a
 	// request names. If this request names some, they are in Tenants.
 	ByHeader bool `json:"by_header,omitempty"`
-	// Header is the request header that names the tenant. Without multi-tenancy it is empty.
+	// Header is the request header that names the tenant. It is empty while there is no tenant to choose.
 	Header string `json:"header,omitempty"`
 	// DefaultTenant is set if the request has no such header, and the sender then gets the default tenant.
 	DefaultTenant string `json:"default_tenant,omitempty"`
@@ -46,12 +46,6 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 		return Rights{}, err
 	}
 	rights := Rights{User: from.name, AllTenants: from.token == nil || from.token.AllTenants, Tenants: []string{}, AdminAPI: c.config.AdminAPI}
-	if c.config.Tenancy.Enabled {
-		rights.Header = c.config.Tenancy.HeaderName()
-	}
-	if rights.DefaultTenant, err = c.usableDefaultTenant(r, from); err != nil {
-		return Rights{}, err
-	}
 	scopes := metasvc.AllScopes
 	if from.token != nil {
 		scopes, rights.TenantIDs = from.token.Scopes, from.token.Tenants
@@ -65,7 +59,13 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 		}
 		slices.Sort(rights.Tenants)
 	}
-	if c.boundByHeader(from) {
+	if c.offersTenants(r, rights.Tenants) {
+		rights.Header = c.config.Tenancy.HeaderName()
+		if rights.DefaultTenant, err = c.usableDefaultTenant(r, from); err != nil {
+			return Rights{}, err
+		}
+	}
+	if c.boundByHeader(r, from) {
 		scopes &^= metasvc.ScopeAdmin
 		if err := c.bindToHeader(r, &rights); err != nil {
 			return Rights{}, err
@@ -90,6 +90,17 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 		}
 	}
 	return rights, nil
+}
+
+// offersTenants reports whether a sender may meet other tenants than the anonymous one. ofToken are those of its token.
+func (c *Control) offersTenants(r *http.Request, ofToken []string) bool {
+	named := func(tenant string) bool { return tenant != quorate.AnonymousTenant }
+	switch {
+	case c.config.Tenancy.Enabled, c.config.Tenancy.Names(r), named(c.defaultTenant()), slices.ContainsFunc(ofToken, named):
+		return true
+	default:
+		return c.config.Metadata().HasNamedTenants()
+	}
 }
 
 // filterOf returns the series to which the sender's token and a proxy confine a request.
@@ -117,7 +128,7 @@ func (c *Control) filterOf(r *http.Request, from sender) (seriesfilter.Filter, e
 // bindToHeader limits rights to the tenants that a request names.
 func (c *Control) bindToHeader(r *http.Request, rights *Rights) error {
 	rights.ByHeader = true
-	if r.Header.Get(rights.Header) == "" {
+	if !c.config.Tenancy.Names(r) {
 		return nil
 	}
 	names, err := c.config.Tenancy.ForRead(r)

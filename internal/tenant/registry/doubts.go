@@ -37,7 +37,7 @@ func (f File) Doubts() (doubts []string) {
 }
 
 // NameDoubts lists the tenants of a file whose names may be misspelt, given those that exist.
-func (f File) NameDoubts(multiTenant bool, existing []metasvc.Tenant) (doubts []string) {
+func (f File) NameDoubts(existing []metasvc.Tenant) (doubts []string) {
 	inFile := slices.Sorted(maps.Keys(f.Tenants))
 	spellings := make(map[string][]string)
 	add := func(name string) {
@@ -47,6 +47,7 @@ func (f File) NameDoubts(multiTenant bool, existing []metasvc.Tenant) (doubts []
 	for _, name := range inFile {
 		add(name)
 	}
+	add(quorate.AnonymousTenant)
 	ids := make(map[string]quorate.TenantID) // two names may be those of one renamed tenant
 	for _, t := range existing {
 		for name := range t.Names() {
@@ -58,10 +59,7 @@ func (f File) NameDoubts(multiTenant bool, existing []metasvc.Tenant) (doubts []
 	for _, name := range inFile {
 		differs := func(other string) bool { return other != name && (ids[name] == 0 || ids[name] != ids[other]) }
 		similar := spellings[strings.ToLower(name)]
-		switch i := slices.IndexFunc(similar, differs); {
-		case !multiTenant && differs(quorate.AnonymousTenant):
-			doubts = append(doubts, fmt.Sprintf("tenant %q gets no samples: multi-tenancy is off, so all go to %q", name, quorate.AnonymousTenant))
-		case multiTenant && i >= 0:
+		if i := slices.IndexFunc(similar, differs); i >= 0 {
 			doubts = append(doubts, fmt.Sprintf("tenant %q is not %q: names are case-sensitive, so each has its own retention and limits", name, similar[i]))
 		}
 	}

@@ -136,10 +136,8 @@ func TestAPolicyIsShortenedOnlyAfterItsFiltersAreStored(t *testing.T) {
 
 func TestMisspeltTenantsAreDoubted(t *testing.T) {
 	f := File{Tenants: map[string]Tenant{"anonymous": {}, "Shared": {}}}
-	require.Empty(t, f.NameDoubts(true, []metasvc.Tenant{{Name: "Shared"}, {Name: "shared", Deleted: 1}}))
-	require.Regexp(t, `^.tenant "Shared" is not "shared"`, fmt.Sprint(f.NameDoubts(true, []metasvc.Tenant{{Name: "shared"}})))
-	require.Regexp(t, `^.tenant "Shared" gets no samples`, fmt.Sprint(f.NameDoubts(false, nil)))
-	require.Len(t, f.NameDoubts(false, nil), 1)
+	require.Empty(t, f.NameDoubts([]metasvc.Tenant{{Name: "Shared"}, {Name: "shared", Deleted: 1}}))
+	require.Regexp(t, `^.tenant "Shared" is not "shared"`, fmt.Sprint(f.NameDoubts([]metasvc.Tenant{{Name: "shared"}})))
 	f.Tenants["shared"] = Tenant{}
-	require.Len(t, f.NameDoubts(true, nil), 2)
+	require.Len(t, f.NameDoubts(nil), 2)
 }

@@ -26,8 +26,6 @@ const (
 // Follower keeps the cluster in the state of a file.
 type Follower struct {
 	Registry Registry
-	// MultiTenant means that multi-tenancy is on.
-	MultiTenant bool
 	// Path returns the path of the file; empty means that there is none.
 	Path func() string
 	// Leads reports whether this node leads the metadata group. Only its file counts, so
@@ -165,7 +163,7 @@ func (f *Follower) warn(ctx context.Context, path string, file File) {
 		f.Logger.Info("limits in the tenants file have no effect in Quorate", "path", path, "limits", file.Ignored)
 	}
 	f.ignored = file.Ignored
-	doubts := file.NameDoubts(f.MultiTenant, f.Registry.Client.Tenants())
+	doubts := file.NameDoubts(f.Registry.Client.Tenants())
 	if len(doubts) > 0 && !slices.Equal(f.nameDoubts, doubts) {
 		f.Logger.Warn("names in the tenants file may be misspelt", "path", path, "reasons", doubts)
 	}

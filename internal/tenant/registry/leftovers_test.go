@@ -29,7 +29,7 @@ func newFollowed(t *testing.T) *followed {
 		clusterstate.CreatePolicy{Policy: metatest.Policy("long", func(p *clusterstate.PolicySpec) { p.Retention = 365 * metatest.Day })})
 	path := filepath.Join(t.TempDir(), "tenants.yml")
 	return &followed{t: t, Follower: Follower{
-		Registry: openRegistry(t, leader), MultiTenant: true, Path: func() string { return path }, Leads: func() bool { return true },
+		Registry: openRegistry(t, leader), Path: func() string { return path }, Leads: func() bool { return true },
 		Now: time.Now, Logger: slog.New(slog.DiscardHandler),
 	}}
 }

@@ -17,8 +17,8 @@ const DefaultHeader = "X-Scope-OrgID"
 
 // Config says how requests name their tenant.
 type Config struct {
-	// Enabled makes the header mandatory. While it is off (the default), every
-	// request speaks for quorate.AnonymousTenant and the header is ignored.
+	// Enabled makes the header mandatory. Otherwise a request that names no tenant speaks for
+	// quorate.AnonymousTenant.
 	Enabled bool
 	// Header is the header's name; empty means DefaultHeader.
 	Header string
@@ -29,13 +29,18 @@ func (c Config) HeaderName() string {
 	return cmp.Or(c.Header, DefaultHeader)
 }
 
+// Names reports whether a request has the header with a value, be it valid or not.
+func (c Config) Names(r *http.Request) bool {
+	return slices.ContainsFunc(r.Header.Values(c.HeaderName()), func(value string) bool { return value != "" })
+}
+
 // MaxTenants is the maximum number of tenants that a read may name.
 const MaxTenants = 64
 
 // ForRead returns the names of the tenants whose data a request reads, sorted. The header
 // may name several, separated by "|". The errors are those of FromRequest.
 func (c Config) ForRead(r *http.Request) ([]string, error) {
-	if !c.Enabled || !strings.Contains(r.Header.Get(c.HeaderName()), "|") || len(r.Header.Values(c.HeaderName())) > 1 {
+	if !strings.Contains(r.Header.Get(c.HeaderName()), "|") || len(r.Header.Values(c.HeaderName())) > 1 {
 		name, err := c.FromRequest(r)
 		return []string{name}, err
 	}
@@ -55,10 +60,10 @@ func (c Config) ForRead(r *http.Request) ([]string, error) {
 
 // FromRequest returns the name of the one tenant that a request speaks for. Its
 // error names the header and the rule. It is of kind Unauthenticated when the
-// header is missing or empty, with the words that Mimir and Cortex use, and of
+// header is mandatory, and missing or empty, with the words that Mimir and Cortex use. It is of
 // kind Invalid when the header is given twice or is no valid tenant name.
 func (c Config) FromRequest(r *http.Request) (string, error) {
-	if !c.Enabled {
+	if !c.Enabled && !c.Names(r) {
 		return quorate.AnonymousTenant, nil
 	}
 	header := c.HeaderName()

@@ -18,7 +18,11 @@ func TestFromRequest(t *testing.T) {
 		rule    string // part of the error
 		kind    quorate.ErrorKind
 	}{
-		"off ignores the header":           {Config{}, []string{"../x"}, quorate.AnonymousTenant, "", 0},
+		"optional and missing":             {Config{}, nil, quorate.AnonymousTenant, "", 0},
+		"optional and empty":               {Config{}, []string{""}, quorate.AnonymousTenant, "", 0},
+		"optional and given":               {Config{}, []string{"team-a"}, "team-a", "", 0},
+		"optional and invalid":             {Config{}, []string{"42:7"}, "", "':'", quorate.Invalid},
+		"optional, empty and given":        {Config{}, []string{"", "a"}, "", "given 2 times", quorate.Invalid},
 		"a plain name":                     {on, []string{"team-a"}, "team-a", "", 0},
 		"every byte allowed":               {on, []string{"aZ9!-_.*'()"}, "aZ9!-_.*'()", "", 0},
 		"the longest name":                 {on, []string{strings.Repeat("a", 150)}, strings.Repeat("a", 150), "", 0},
@@ -62,7 +66,7 @@ func TestAReadMayNameSeveralTenants(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
 		r.Header.Set(DefaultHeader, header)
-		names, err := Config{Enabled: true}.ForRead(r)
+		names, err := Config{}.ForRead(r)
 		if got := fmt.Sprint(names, err); !strings.Contains(got, want) {
 			t.Errorf("%q gives %s, want %s", header, got, want)
 		}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/quorate/quorate"
 )
 
 // destination is where a server says that it stores a request. It is empty if the server does not say so.
@@ -36,11 +34,7 @@ func (i *importer) checkDestination(ctx context.Context) error {
 		return err
 	}
 	now := o.destination
-	switch {
-	case tenant == "" || now.Tenant == "":
-	case now.Tenant == quorate.AnonymousTenant:
-		i.cfg.Logger.Warn("the server ignores the tenant, as it does without multi_tenancy.enabled", "tenant", tenant, "stored_as", now.Tenant)
-	default:
+	if tenant != "" && now.Tenant != "" {
 		return fmt.Errorf("the server does not read the header %s, so it would give the samples of %q to its default tenant %q: set --tenant-header to its multi_tenancy.header",
 			i.cfg.Endpoint.headerName(), tenant, now.Tenant)
 	}

@@ -20,12 +20,14 @@ func storingIn(cluster, tenant string) func(int, *http.Request, http.ResponseWri
 }
 
 func TestTheSamplesOfATenantNeverGoToTheDefaultTenant(t *testing.T) {
-	r := &receiver{answer: storingIn("5a", "default")}
-	cfg := ImportConfig{Endpoint: r.endpoint(), Paths: []string{up(t, t.TempDir(), 0)}}
-	cfg.Endpoint.Tenant = "pear"
-	_, err := Import(t.Context(), cfg)
-	require.ErrorContains(t, err, "--tenant-header")
-	require.Empty(t, r.contents(t))
+	for _, usual := range []string{"default", quorate.AnonymousTenant} {
+		r := &receiver{answer: storingIn("5a", usual)}
+		cfg := ImportConfig{Endpoint: r.endpoint(), Paths: []string{up(t, t.TempDir(), 0)}}
+		cfg.Endpoint.Tenant = "pear"
+		_, err := Import(t.Context(), cfg)
+		require.ErrorContains(t, err, "--tenant-header")
+		require.Empty(t, r.contents(t))
+	}
 }
 
 func TestProgressCountsOnlyWhereItWasMade(t *testing.T) {
@@ -37,6 +39,9 @@ func TestProgressCountsOnlyWhereItWasMade(t *testing.T) {
 			cluster, tenant string
 			sent            uint64
 		}{{"5a", "anonymous", 20}, {"5a", "anonymous", 0}, {"9d", "anonymous", 20}, {"9d", "pear", 20}, {"9d", "pear", 0}} {
+			if tenant != "" && c.tenant != tenant {
+				continue // the import is rejected
+			}
 			r.answer = storingIn(c.cluster, c.tenant)
 			require.Equal(t, c.sent, importAll(t, cfg).Samples, "%q: %+v", tenant, c)
 		}

@@ -36,8 +36,8 @@ type Endpoint struct {
 	URL *url.URL
 	// Token is sent as a bearer token, unless it is empty or the URL has a user.
 	Token string
-	// Tenant is the name of the tenant. If it is empty, no header is sent, which is
-	// right for a server without multi-tenancy.
+	// Tenant is the name of the tenant. If it is empty, no header is sent, and the
+	// server chooses the tenant.
 	Tenant string
 	// TenantHeader is the name of the tenant's header; empty means X-Scope-OrgID.
 	TenantHeader string

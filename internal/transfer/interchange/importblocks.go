@@ -183,7 +183,7 @@ func (b *blockImport) start(ctx context.Context, to *sender) error {
 			return err
 		}
 		if !apart {
-			return fmt.Errorf("the server ignores the tenant's header, so it would mix the tenants %q: set multi_tenancy.enabled there, and --tenant-header to its multi_tenancy.header", tenants)
+			return fmt.Errorf("the server ignores the tenant's header, so it would mix the tenants %q: set --tenant-header to its multi_tenancy.header", tenants)
 		}
 	}
 	return b.scratch.start(ctx)

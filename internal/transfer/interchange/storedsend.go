@@ -2,6 +2,7 @@ package interchange
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -16,29 +17,59 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
-// checkTenancy returns an error unless the server keeps the planned tenants apart. One without
-// multi-tenancy would ignore their names, and mix their samples.
+// checkTenancy returns an error unless the server keeps the planned tenants apart. A tenant without a
+// name is taken for the anonymous one only if the server has no other.
 func (i *importer) checkTenancy(ctx context.Context) error {
-	tenants := slices.DeleteFunc(i.stored.list(), func(t StoredTenant) bool { return !t.Selected })
-	named := slices.IndexFunc(tenants, func(t StoredTenant) bool { return t.To != quorate.AnonymousTenant })
-	if named < 0 && !i.stored.guessed {
-		return nil
-	}
-	t := tenants[max(named, 0)]
-	switch apart, err := i.out.sender.readsTenant(ctx, t.To); {
-	case err != nil:
-		return err
-	case apart && i.stored.guessed:
-		return fmt.Errorf("tenant %d has no name, and the server has several tenants: say whose samples they are with --tenant-id=%[1]d --tenant=NAME", t.ID)
-	case !apart && !i.stored.guessed:
-		return fmt.Errorf("the server ignores the tenant's header, so it would give the samples of %q to another tenant: set multi_tenancy.enabled there, or choose one tenant with --tenant-id=%d --tenant=%s",
-			t.To, t.ID, quorate.AnonymousTenant)
+	for _, t := range i.stored.list() {
+		switch {
+		case !t.Selected:
+		case i.stored.guessed:
+			several, err := i.out.sender.hasTenants(ctx)
+			if several {
+				return fmt.Errorf("tenant %d has no name, and the server has several tenants: say whose samples they are with --tenant-id=%[1]d --tenant=NAME", t.ID)
+			}
+			return err
+		case t.To != quorate.AnonymousTenant:
+			apart, err := i.out.sender.readsTenant(ctx, t.To)
+			if err == nil && !apart {
+				return fmt.Errorf("the server ignores the tenant's header, so it would give the samples of %q to another tenant: set --tenant-header to its multi_tenancy.header, or choose one tenant with --tenant-id=%d --tenant=%s",
+					t.To, t.ID, quorate.AnonymousTenant)
+			}
+			return err
+		}
 	}
 	return nil
+}
+
+// hasTenants reports whether the server has or expects other tenants than the anonymous one.
+func (s *sender) hasTenants(ctx context.Context) (bool, error) {
+	var whoami struct{ Data struct{ Header string } }
+	err := s.retrier.do(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		req, err := httpclient.NewRequest(ctx, http.MethodGet, s.endpoint.URL.JoinPath("/api/v1/whoami"), s.endpoint.Token, http.NoBody)
+		if err != nil {
+			return fmt.Errorf("%w: %w", errPermanent, err)
+		}
+		resp, err := s.client.Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return statusError(resp)
+		}
+		return json.NewDecoder(resp.Body).Decode(&whoami)
+	})
+	if err != nil {
+		return false, fmt.Errorf("ask %s for its tenants: %w%s", s.endpoint.name(), err, hint(err))
+	}
+	return whoami.Data.Header != "", nil
 }
 
 // readsTenant reports whether the server reads the tenant's header. It sends no samples, and the

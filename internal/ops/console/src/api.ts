@@ -2,7 +2,7 @@
 import { DAY, MINUTE, SECOND, span } from './format';
 import { correct } from './now';
 import { token } from './storage';
-import { type Sender, tenantHeaders } from './tenant';
+import { seesCluster, type Sender, tenantHeaders } from './tenant';
 
 /** Refusal is an answer that is none. Its message is the server's own. */
 export class Refusal extends Error {
@@ -31,8 +31,9 @@ function bearer(secret: string): Record<string, string> {
 
 /** usualHeaders tell the server, among others, who asks: lists of queries name the console. */
 function usualHeaders(path: string): Record<string, string> {
-  // Without a tenant, whoami tells whether a proxy adds one.
-  return { Accept: 'application/json', 'X-Quorate-Console': '1', ...path !== 'whoami' && tenantHeaders(), ...bearer(token()) };
+  // Without a tenant, whoami tells whether a proxy adds one. A request that names a tenant may not be told about the cluster.
+  const ofTenant = path !== 'whoami' && !(path.startsWith('admin/') && seesCluster());
+  return { Accept: 'application/json', 'X-Quorate-Console': '1', ...ofTenant && tenantHeaders(), ...bearer(token()) };
 }
 
 /** patience returns how long an answer may take, in ms. A server that hangs would never answer, and never refuse. */

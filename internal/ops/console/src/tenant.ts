@@ -1,5 +1,5 @@
-// Who asks, and the tenant whose samples are shown. Without multi-tenancy, there is only one
-// tenant, and the server names no header for it.
+// Who asks, and the tenant whose samples are shown. While the anonymous tenant is alone,
+// the server names no header for it.
 import { computed, signal } from '@preact/signals';
 import { place } from './address';
 import { recall, store } from './storage';
@@ -41,7 +41,7 @@ export const tenants = signal<string[]>([]);
 /** chosen is the tenant that was chosen last in this browser. */
 const chosen = signal(recall('tenant'));
 
-/** tenant is the tenant of the address, or else the one chosen last, or else the default. It is empty without multi-tenancy. */
+/** tenant is the tenant of the address, or else the one chosen last, or else the default. It is empty if there is no choice. */
 export const tenant = computed(() => {
   if (!sender.value?.header) return '';
   // A proxy names the tenant, whatever the console asks for.

@@ -43,7 +43,7 @@ function List() {
     <>
       <h1>{sentence(sorted, alone)}</h1>
       <p class="lead">
-        {alone ? 'All samples belong to one tenant. If multi_tenancy.enabled is set, several can share the cluster, each with limits of its own.'
+        {alone ? 'All samples belong to one tenant. A sender that names another tenant in its header gets series and limits of its own.'
           : `${many(sorted.length, 'tenant')}. The nearest to a limit come first.`}
       </p>
       <Age of={live} />

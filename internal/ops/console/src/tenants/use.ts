@@ -43,7 +43,7 @@ export function nearestFirst(list: TenantUse[]): TenantUse[] {
   return list.map(t => ({ t, key: key(t) })).sort((a, b) => b.key - a.key || b.t.series - a.t.series).map(x => x.t);
 }
 
-/** sentence says who is near a limit. Without multi-tenancy, there is nobody to tell apart: alone. */
+/** sentence says who is near a limit. With only the anonymous tenant, there is nobody to tell apart: alone. */
 export function sentence(list: TenantUse[], alone = false): string {
   const active = list.filter(t => t.state === 'active');
   const refused = active.filter(t => t.exceeded).length;
