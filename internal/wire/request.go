@@ -29,6 +29,8 @@ type WriteRequest struct {
 	// Backfill reports that the sender imports old data. If there is no room for the
 	// data yet, it sends them again and does not hold up fresh samples.
 	Backfill bool
+	// Import says how the samples are compared with the stored ones.
+	Import Import
 	// Forwarded reports that a forwarder has sent the rows. They may have come from here.
 	Forwarded bool
 	// Newest is the time (ms) of the newest sample of the sender's whole request if
@@ -43,6 +45,56 @@ type WriteRequest struct {
 	Refused func(series int)
 	// Tally, unless it is nil, counts each sample whose outcome is known.
 	Tally *ledger.Tally
+}
+
+// Import is the kind of an import. An import fails if it loses a value, an exemplar or metadata.
+type Import uint8
+
+const (
+	// NoImport is a write of a live sender, a forwarder or a rule.
+	NoImport Import = iota
+	// ImportOfScrapes is `quorate import` of another system's samples.
+	ImportOfScrapes
+	// ImportOfStored is `quorate import` of Quorate's own files, which may hold any part of a series.
+	ImportOfStored
+	// ImportOfLines is a request in a format of lines, such as CSV. Its sender may be a live one.
+	ImportOfLines
+)
+
+// RowsOf returns where the rows of the series at a position begin and end.
+func (r *WriteRequest) RowsOf(position int) (from, to RequestSeries) {
+	if position > 0 {
+		from = r.Series[position-1]
+	}
+	return from, r.Series[position]
+}
+
+// Without returns a copy that lacks the marked rows. Its series keep their positions, by which Labels finds them.
+func (r *WriteRequest) Without(floats, histograms, exemplars []bool) *WriteRequest {
+	out := *r
+	out.Series, out.Timestamps, out.Values, out.StartTimestamps, out.Histograms, out.Exemplars = nil, nil, nil, nil, nil, nil
+	for i := range r.Series {
+		from, to := r.RowsOf(i)
+		out.Timestamps = appendUnmarked(out.Timestamps, r.Timestamps, floats, from.FloatEnd, to.FloatEnd)
+		out.Values = appendUnmarked(out.Values, r.Values, floats, from.FloatEnd, to.FloatEnd)
+		if len(r.StartTimestamps) > 0 {
+			out.StartTimestamps = appendUnmarked(out.StartTimestamps, r.StartTimestamps, floats, from.FloatEnd, to.FloatEnd)
+		}
+		out.Histograms = appendUnmarked(out.Histograms, r.Histograms, histograms, from.HistogramEnd, to.HistogramEnd)
+		out.Exemplars = appendUnmarked(out.Exemplars, r.Exemplars, exemplars, from.ExemplarEnd, to.ExemplarEnd)
+		to.FloatEnd, to.HistogramEnd, to.ExemplarEnd = uint32(len(out.Timestamps)), uint32(len(out.Histograms)), uint32(len(out.Exemplars))
+		out.Series = append(out.Series, to)
+	}
+	return &out
+}
+
+func appendUnmarked[T any](list, column []T, marked []bool, from, to uint32) []T {
+	for row := from; row < to; row++ {
+		if !marked[row] {
+			list = append(list, column[row])
+		}
+	}
+	return list
 }
 
 // RequestSeries is one series of a request: its key and the end of its rows in the

@@ -46,8 +46,8 @@ type parkedRows struct {
 	overlay *metasvc.ReplicaSet
 
 	rows []row
-	// opens means that a bucket or overlay is opened for these rows. Exemplars alone do
-	// not justify that, unless their time has not passed yet.
+	// opens means that a bucket or overlay is opened for these rows. A live sender's exemplars
+	// alone do not justify that, unless their time has not passed yet.
 	opens bool
 	// planned means that the bucket or overlay exists and is not open yet. It needs no
 	// further room in the budget.
@@ -65,10 +65,15 @@ func (p *parkedRows) add(r row, opens bool) {
 	p.rows, p.opens = append(p.rows, r), p.opens || opens
 }
 
+// opensFor reports whether a row is worth a bucket or overlay. An import fails if it loses an exemplar.
+func (q *request) opensFor(r row) bool {
+	return r.section != wire.SectionExemplars || q.in.Import != wire.NoImport
+}
+
 // parkTime parks a row until its time has an open bucket. The bucket does not exist, or
 // is not open yet.
 func (q *request) parkTime(policy *metasvc.Policy, there *metasvc.Bucket, t int64, r row) {
-	opens := r.section != wire.SectionExemplars
+	opens := q.opensFor(r)
 	for i := len(q.parked) - 1; i >= 0; i-- {
 		if p := q.parked[i]; p.set == nil && p.policy == policy.ID && p.missing.Contains(t) {
 			p.add(r, opens)
@@ -89,7 +94,7 @@ func (q *request) parkTime(policy *metasvc.Policy, there *metasvc.Bucket, t int6
 
 // parkShard parks a row until the sealed set of its shard has an overlay.
 func (q *request) parkShard(bucket *metasvc.Bucket, shard int, r row) {
-	sealed, opens := bucket.Sets[shard], r.section != wire.SectionExemplars
+	sealed, opens := bucket.Sets[shard], q.opensFor(r)
 	// Rows come series by series, and most late ones are in few shards.
 	for i := len(q.parked) - 1; i >= 0; i-- {
 		if p := q.parked[i]; p.set != nil && p.set.ID == sealed.ID {

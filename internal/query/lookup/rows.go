@@ -139,7 +139,7 @@ func (c *comparison) seriesHasSamples(position int, stored chunkenc.Iterator) bo
 		} else {
 			c.found.Histograms++
 		}
-		if !s.equals(stored, kind) {
+		if !s.Equals(stored, kind) {
 			c.found.Conflicts++
 			c.found.ConflictSeries, c.found.ConflictTime = []byte(c.names[position]), s.Time
 		}
@@ -147,17 +147,18 @@ func (c *comparison) seriesHasSamples(position int, stored chunkenc.Iterator) bo
 	return true
 }
 
-// equals reports whether the sample has the value, the start and the sender of the one at an iterator.
-func (s Sample) equals(stored chunkenc.Iterator, kind chunkenc.ValueType) bool {
+// Equals reports whether the sample has the value, the start and the sender of the one at an iterator.
+func (s Sample) Equals(stored chunkenc.Iterator, kind chunkenc.ValueType) bool {
 	if start := stored.AtST(); !deltamark.Agree(start, s.Start) || deltamark.OfTwoSenders(start, s.Start) {
 		return false
 	}
-	if kind == chunkenc.ValFloat {
+	if s.Histogram == nil && kind == chunkenc.ValFloat {
 		_, v := stored.At()
-		return s.Histogram == nil && math.Float64bits(v) == math.Float64bits(s.Value)
+		return math.Float64bits(v) == math.Float64bits(s.Value)
 	}
-	if s.Histogram == nil {
-		return false
+	if s.Histogram == nil { // Prometheus may send a float for a staleness marker that it stores as a histogram
+		_, h := stored.AtFloatHistogram(nil)
+		return value.IsStaleNaN(s.Value) && value.IsStaleNaN(h.Sum)
 	}
 	integer, sent, err := wire.DecodeHistogram(s.Histogram)
 	if err != nil {
@@ -165,6 +166,10 @@ func (s Sample) equals(stored chunkenc.Iterator, kind chunkenc.ValueType) bool {
 	}
 	if integer != nil {
 		sent = integer.ToFloat(nil)
+	}
+	if kind == chunkenc.ValFloat {
+		_, v := stored.At()
+		return value.IsStaleNaN(sent.Sum) && value.IsStaleNaN(v)
 	}
 	_, h := stored.AtFloatHistogram(nil)
 	return equalHistograms(sent, h)

@@ -49,7 +49,7 @@ func (f EchoFilter) Append(ctx context.Context, tenant quorate.TenantID, in *wir
 		// An echo that is stored changes nothing, and the next cluster stops it.
 		f.Logger.Debug("forwarded samples cannot be looked up", "tenant_id", tenant, "err", err)
 	}
-	out := e.rest()
+	out := in.Without(e.floats, e.histograms, e.exemplars)
 	result, err := f.Store.Append(ctx, tenant, out)
 	floats, histograms := len(in.Timestamps)-len(out.Timestamps), len(in.Histograms)-len(out.Histograms)
 	result.Add(wire.WriteResult{Floats: floats, Histograms: histograms, Exemplars: len(in.Exemplars) - len(out.Exemplars), Duplicates: floats + histograms})
@@ -80,14 +80,6 @@ func newEchoes(in *wire.WriteRequest) *echoes {
 	return e
 }
 
-// rowsOf returns where the rows of a series of the request begin and end.
-func (e *echoes) rowsOf(i int) (from, to wire.RequestSeries) {
-	if i > 0 {
-		from = e.in.Series[i-1]
-	}
-	return from, e.in.Series[i]
-}
-
 // find marks the rows that are stored. The marks are right even after an error.
 func (e *echoes) find(ctx context.Context, store Store, tenant quorate.TenantID) error {
 	if len(e.series) == 0 {
@@ -115,7 +107,7 @@ func (e *echoes) findSamples(ctx context.Context, store Store, tenant quorate.Te
 	}
 	defer q.Close() //nolint:errcheck // all data has been read
 	return e.series.Times(ctx, q, mint, maxt, func(i int, stored []int64) {
-		from, to := e.rowsOf(i)
+		from, to := e.in.RowsOf(i)
 		for row := from.FloatEnd; row < to.FloatEnd; row++ {
 			_, e.floats[row] = slices.BinarySearch(stored, e.in.Timestamps[row])
 		}
@@ -150,40 +142,11 @@ func (e *echoes) findExemplars(ctx context.Context, store Store, tenant quorate.
 			newest = max(newest, x.Ts)
 		}
 		for _, i := range e.series.Positions(series.SeriesLabels) {
-			from, to := e.rowsOf(i)
+			from, to := e.in.RowsOf(i)
 			for row := from.ExemplarEnd; row < to.ExemplarEnd; row++ {
 				e.exemplars[row] = e.in.Exemplars[row].Timestamp <= newest
 			}
 		}
 	}
 	return err
-}
-
-// rest returns the request without the marked rows. Its series keep their positions, by which the
-// handler finds their labels.
-func (e *echoes) rest() *wire.WriteRequest {
-	in, out := e.in, *e.in
-	out.Series, out.Timestamps, out.Values, out.StartTimestamps, out.Histograms, out.Exemplars = nil, nil, nil, nil, nil, nil
-	for i := range in.Series {
-		from, to := e.rowsOf(i)
-		out.Timestamps = appendUnmarked(out.Timestamps, in.Timestamps, e.floats, from.FloatEnd, to.FloatEnd)
-		out.Values = appendUnmarked(out.Values, in.Values, e.floats, from.FloatEnd, to.FloatEnd)
-		if len(in.StartTimestamps) > 0 {
-			out.StartTimestamps = appendUnmarked(out.StartTimestamps, in.StartTimestamps, e.floats, from.FloatEnd, to.FloatEnd)
-		}
-		out.Histograms = appendUnmarked(out.Histograms, in.Histograms, e.histograms, from.HistogramEnd, to.HistogramEnd)
-		out.Exemplars = appendUnmarked(out.Exemplars, in.Exemplars, e.exemplars, from.ExemplarEnd, to.ExemplarEnd)
-		to.FloatEnd, to.HistogramEnd, to.ExemplarEnd = uint32(len(out.Timestamps)), uint32(len(out.Histograms)), uint32(len(out.Exemplars))
-		out.Series = append(out.Series, to)
-	}
-	return &out
-}
-
-func appendUnmarked[T any](list, column []T, marked []bool, from, to uint32) []T {
-	for row := from; row < to; row++ {
-		if !marked[row] {
-			list = append(list, column[row])
-		}
-	}
-	return list
 }
