@@ -133,7 +133,7 @@ func TestBadWritesAreToldWhatIsWrong(t *testing.T) {
 		"a long label value":        {request{body: write1(t, sample1(now, "__name__", "m", "a", long), good("beside_long"))}, 400, []string{"8192"}, "beside_long"},
 		"a sample far ahead":        {request{body: write1(t, sample1(now.Add(time.Hour), "__name__", "m"), good("beside_future"))}, 400, []string{"m"}, "beside_future"},
 		"a sample at the very last": {request{body: write1(t, sample1(time.UnixMilli(math.MaxInt64), "__name__", "m"), good("beside_max"))}, 400, []string{"m"}, "beside_max"},
-		"a sample past retention":   {request{body: write1(t, sample1(now.Add(-40*24*time.Hour), "__name__", "m"), good("beside_old"))}, 400, []string{"m"}, "beside_old"},
+		"a time in seconds":         {request{body: write1(t, sample1(time.UnixMilli(now.Unix()), "__name__", "m"), good("beside_old"))}, 400, []string{"m"}, "beside_old"},
 		"a sample before time":      {request{body: write1(t, sample1(time.UnixMilli(math.MinInt64), "__name__", "m"), good("beside_min"))}, 400, []string{"m"}, "beside_min"},
 		"a symbol that is not there": {request{contentType: protobuf2, body: write2(t, []string{"", "__name__", "beside_symbol"},
 			writev2.TimeSeries{LabelsRefs: []uint32{1, 99}, Samples: one2}, writev2.TimeSeries{LabelsRefs: []uint32{1, 2}, Samples: one2})}, 400, []string{"99"}, ""},

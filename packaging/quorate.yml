@@ -9,6 +9,7 @@ data_dir: /var/lib/quorate
 #   listen: 0.0.0.0:9240
 #   web_config_file: /etc/quorate/web.yml
 
+# Without a retention, a new cluster keeps all samples.
 # buckets:
 #   retention: 90d
 

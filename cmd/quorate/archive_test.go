@@ -88,7 +88,7 @@ func TestAnImportFromTheArchiveUndoesAShortRetention(t *testing.T) {
 	// Nothing is dropped on a cluster's first day, or in a leader's first hour.
 	clock.Move(24 * time.Hour)
 	restart(6 * 24 * time.Hour)
-	m.await(t, "retention show", 0, "default was shortened from 30d to 6d")
+	m.await(t, "retention show", 0, "default was shortened from forever to 6d")
 	m.await(t, "retention end-grace --no-preview", 0, "the grace has ended")
 	testwait.For(t, "the oldest day to be dropped", func() bool {
 		clock.Move(5 * time.Minute)

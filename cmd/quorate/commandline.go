@@ -195,7 +195,7 @@ type serveCommand struct {
 	Expect     *string `name:"cluster.expect" placeholder:"N" help:"Found a cluster once N nodes with the same --cluster.join have found each other."`
 	Zone       *string `name:"cluster.zone" placeholder:"NAME" help:"The node's failure domain."`
 	Replicas   *string `name:"buckets.replicas" placeholder:"N" help:"Number of replicas for each set of new buckets (default 1, or 3 if three or more nodes found the cluster)."`
-	Retention  *string `name:"buckets.retention" placeholder:"DURATION" help:"Maximum age of samples, such as 90d or 1y (default 30d)."`
+	Retention  *string `name:"buckets.retention" placeholder:"DURATION" help:"Maximum age of samples, such as 90d, 1y or forever (default: the stored one; a new cluster keeps everything)."`
 	Local      int     `name:"cluster.local" placeholder:"N" help:"Run a test cluster of N nodes (2 to 9) on this machine. Each node is a separate process, with HTTP on port 9240, 9250, 9260 and so on. Sets have three replicas."`
 	LogLevel   *string `name:"log.level" placeholder:"LEVEL" help:"Minimum level of logged messages: debug, info, warn or error (default info)."`
 	LogFormat  *string `name:"log.format" placeholder:"FORMAT" help:"Log format: text or json (default text)."`

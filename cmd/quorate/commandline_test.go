@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/base/version"
 	"github.com/quorate/quorate/internal/config"
@@ -192,7 +193,7 @@ func TestAConfigurationIsChecked(t *testing.T) {
 	for content, want := range map[string]struct{ prints, fails string }{
 		"multi_tenancy: {tenants_file: " + broken + "}\n":   {"", broken + ":1: tenants: "},
 		"multi_tenancy: {tenants_file: " + dir + "/none}\n": {"", "open " + dir + "/none: "},
-		"buckets: {retention: 90d}\n":                       {file + " is valid. Settings that differ from their defaults: 1\nbuckets.retention  90d  (default 30d)\n", ""},
+		"buckets: {retention: 90d}\n":                       {file + " is valid. Settings that differ from their defaults: 1\nbuckets.retention  90d  (default forever)\n", ""},
 		"log:\n  level: loud\nx: 1\n":                       {"", file + ":2: log.level: \"loud\" is none of debug, info, warn, error\n" + file + ":3: x: is not a setting"},
 	} {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
@@ -229,7 +230,7 @@ func TestEveryFlagOverridesItsSetting(t *testing.T) {
 	want.DataDir, want.HTTP.Listen, want.Admin.Listen = "d", "127.0.0.1:1", "127.0.0.1:2"
 	want.NodeName, want.Peer.Listen, want.Buckets.Replicas = "n", "127.0.0.1:3", 3
 	want.Cluster.Join, want.Cluster.Expect, want.Cluster.Zone = "127.0.0.1:4", 1, "z"
-	want.Buckets.Retention *= 2
+	want.Buckets.Retention = 60 * 24 * time.Hour
 	want.Log = config.Log{Level: "warn", Format: "json"}
 	want.Archive.URL, want.Archive.OptionsFile, want.Restore = "s3://a", "o", config.Restore{From: "s3://r", Before: "9", Tenant: "t"}
 	if got != want {

@@ -8,7 +8,7 @@ import (
 // policyValues are the values of a policy, as the user writes them. An empty one stays as it
 // is, or is that of the default policy.
 type policyValues struct {
-	Retention   string `name:"retention" placeholder:"DURATION" help:"Maximum age of samples; applies to all buckets."`
+	Retention   string `name:"retention" placeholder:"DURATION" help:"Maximum age of samples, or forever; applies to all buckets."`
 	Replicas    string `name:"replicas" placeholder:"N" help:"Number of replicas per set. An increase also applies to existing sets, a decrease only to buckets planned from now on."`
 	Shards      string `name:"shards" placeholder:"N" help:"Number of sets per bucket, or auto for one per data node; applies to buckets planned from now on, or earlier if a node would lead no set."`
 	Span        string `name:"span" placeholder:"DURATION" help:"Time span of a bucket; applies to buckets planned from now on."`

@@ -43,7 +43,7 @@ func (c *Config) GivenBuckets() map[string]string {
 }
 
 // RetentionAbsent reports whether Buckets.Retention is only the default, which nobody has
-// asked for. It must then not shorten a stored retention.
+// asked for. It must then not change a stored retention.
 func (c *Config) RetentionAbsent() bool { return c.GivenBuckets()["retention"] == "" }
 
 // ReplicasAbsent reports the same of Buckets.Replicas.

@@ -8,10 +8,10 @@ import (
 
 func TestADefaultThatIsWrittenDownIsNotAbsent(t *testing.T) {
 	for content, absent := range map[string]bool{
-		"":                                       true,
-		"buckets: {shards: 4}":                   true,
-		"buckets: {retention: 30d, replicas: 1}": false,
-		"buckets: {retention: 7d, replicas: 3}":  false,
+		"":                     true,
+		"buckets: {shards: 4}": true,
+		"buckets: {retention: forever, replicas: 1}": false,
+		"buckets: {retention: 7d, replicas: 3}":      false,
 	} {
 		path := filepath.Join(t.TempDir(), "quorate.yml")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {

@@ -20,6 +20,7 @@ func TestBucketsAreAlteredByTheFilesRules(t *testing.T) {
 	}{
 		"no setting":        {map[string]string{"color": "red"}, "not a setting"},
 		"no duration":       {map[string]string{"retention": "long"}, "not a duration"},
+		"Mimir's no limit":  {map[string]string{"retention": "0s"}, "to keep all samples, write forever"},
 		"outside its rule":  {map[string]string{"replicas": "10"}, "outside 1 to 9"},
 		"against another's": {map[string]string{"retention": "1h"}, "buckets.span is more than buckets.retention"},
 	} {

@@ -3,6 +3,7 @@ package config
 import (
 	"time"
 
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/memory"
 )
 
@@ -270,7 +271,7 @@ func Default() Config {
 			Span:        day,
 			Replicas:    1,
 			LateWindow:  2 * time.Hour,
-			Retention:   30 * day,
+			Retention:   timetext.Forever,
 			FutureBound: 10 * time.Minute,
 		},
 		Flush: Flush{

@@ -100,7 +100,7 @@ func TestAReloadComparesWrittenValues(t *testing.T) {
 		"the page cache":      {after: "storage: {page_cache_bytes: 300MiB}", restart: []string{"storage.page_cache_bytes"}},
 		"a larger memcache":   {after: "flush: {max_memcache_bytes: 200MiB}", restart: []string{"flush.max_memcache_bytes"}},
 		"the memory":          {after: "memory_bytes: 2GiB", restart: []string{"memory_bytes"}},
-		"a written default":   {after: "buckets: {retention: 30d}", restart: []string{"buckets.retention"}},
+		"a written default":   {after: "buckets: {retention: forever}", restart: []string{"buckets.retention"}},
 		"a list's order":      {before: "cluster: {join: 'a:1,b:1'}", after: "cluster: {join: ['b:1', 'a:1']}"},
 		"a comment":           {before: alerting, after: alerting + " # on call"},
 	} {

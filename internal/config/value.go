@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate/internal/base/timetext"
 )
 
 // value is a field of a Config together with its rules.
@@ -132,7 +134,7 @@ func (v durationValue) set(text string) error {
 }
 
 // ParseDuration parses a duration in PromQL's format (1d12h) or Go's (1.5h), with or
-// without spaces around the units.
+// without spaces around the units. It also takes the word forever.
 func ParseDuration(text string) (time.Duration, error) {
 	packed := ""
 	for part := range strings.FieldsSeq(text) {
@@ -142,8 +144,8 @@ func ParseDuration(text string) (time.Duration, error) {
 		}
 		packed += part
 	}
-	if d, err := model.ParseDuration(packed); err == nil {
-		return time.Duration(d), nil
+	if d, err := timetext.ParseDuration(packed); err == nil {
+		return d, nil
 	}
 	// Settings can store whole milliseconds only.
 	if d, err := time.ParseDuration(packed); err == nil && d%time.Millisecond == 0 {
@@ -161,6 +163,23 @@ func (v durationValue) rule() string {
 	return fmt.Sprintf("%v to %v", model.Duration(v.min), model.Duration(v.max))
 }
 func (v durationValue) target() any { return v.field }
+
+// retentionValue is a duration that may also be forever.
+type retentionValue struct{ durationValue }
+
+func (v retentionValue) set(text string) error {
+	if d, _ := ParseDuration(text); d == timetext.Forever {
+		*v.field = d
+		return nil
+	}
+	if err := v.durationValue.set(text); err != nil {
+		return fmt.Errorf("%w; to keep all samples, write forever", err)
+	}
+	return nil
+}
+
+func (v retentionValue) String() string { return timetext.Duration(*v.field) }
+func (v retentionValue) rule() string   { return v.durationValue.rule() + ", or `forever`" }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 

@@ -223,7 +223,9 @@ func TestProtocol42ARestoredClusterIsOnHoldAndThenOnItsOwn(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
 	s := newSite(t, 1)
-	first := s.start(s.settings(1)...)[0]
+	month := s.settings(1)[0]
+	month.Buckets.Retention = 30 * day // the restored nodes lack the setting
+	first := s.start(month)[0]
 	s.writeDays(first, "acme", 2)
 	first.flushAll(t)
 	write(t, first, "acme", s.clock.Now().Add(time.Second), fourJobs...)

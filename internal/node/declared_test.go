@@ -42,18 +42,19 @@ func TestAClusterFollowsItsSettingsUntilACommandOverridesThem(t *testing.T) {
 	for _, n := range nodes {
 		n.awaitMetaVoters(t, 3)
 	}
-	agreeOn("retention", "30d")
+	agreeOn("retention", "forever")
 
 	restart(0, 1, 365*day, 2)
-	awaitProblemWith(t, nodes[1], "retention/longer/default", "1y in the files of node-1 is not in force")
+	awaitProblemWith(t, nodes[1], "settings/buckets/retention", "It says 1y, and the default policy has forever")
 	restart(1, 3, 365*day, 2)
 	agreeOn("retention", "1y")
 
 	testwait.For(t, "a command to warn of the files", func() bool {
 		_, text := nodes[0].client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/policies/alter?policy=default&retention=100d", nil)
-		return strings.Contains(text, "no day of the last 1y is dropped")
+		return strings.Contains(text, "keep with their retention of 1y")
 	})
 	agreeOn("retention", "")
+	awaitProblemWith(t, nodes[1], "retention/longer/default", "1y in the files of node-1, node-2 and node-3 is not in force")
 	restart(0, 3, 10*day, 3)
 	agreeOn("shards", "3")
 	require.Equal(t, 100*day, nodes[0].meta.Client.Map().PolicyNamed(metasvc.DefaultPolicyName).Retention)

@@ -105,7 +105,7 @@ func TestAnExportComesBackByAnImport(t *testing.T) {
 
 func TestAnErrorOfTheStorageNamesItsLine(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()))
+	n := startNode(t, testserver.MonthSettings(t.TempDir()))
 	now := testserver.Now().UnixMilli()
 	old := fmt.Sprintf("m{a=\"old\"} 1 %d", now-40*24*time.Hour.Milliseconds())
 	long := fmt.Sprintf("m{a=%q} 1", strings.Repeat("x", 9000))

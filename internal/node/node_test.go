@@ -138,7 +138,7 @@ func TestTenantsDoNotSeeEachOther(t *testing.T) {
 
 func TestTimesThatNoBucketMayCoverAreRefused(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()))
+	n := startNode(t, testserver.MonthSettings(t.TempDir()))
 	now := testserver.Now()
 	series := map[string]string{"__name__": "m"}
 	for name, tc := range map[string]struct {

@@ -113,7 +113,9 @@ func TestAnEndOfTheGracePurgesAndDropsAtOnce(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
 	s := newSite(t, 1)
-	n := s.start(s.settings(1)...)[0]
+	settings := s.settings(1)[0]
+	settings.Buckets.Retention = 30 * day
+	n := s.start(settings)[0]
 	n.passGrace(t, &s.clock) // nothing is removed in a cluster's first bucket
 	n.keepOfAcme(t, 0, `m:1y`)
 	recent, old := s.clock.Now().Add(-15*day), s.clock.Now().Add(-50*day)

@@ -5,9 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -30,7 +29,7 @@ func logRetentions(ctx context.Context, client *metasvc.Client, logger *slog.Log
 		for _, p := range m.Policies() {
 			if logged[p.ID] != p.Retention {
 				logged[p.ID] = p.Retention
-				logger.Info("retention in force", "policy", p.Name, "retention", model.Duration(p.Retention).String())
+				logger.Info("retention in force", "policy", p.Name, "retention", timetext.Duration(p.Retention))
 			}
 		}
 	}

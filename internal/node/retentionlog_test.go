@@ -45,7 +45,7 @@ func TestTheLogNamesTheVersionAndTheRetentionInForce(t *testing.T) {
 	await(inForce + "year retention=2y")
 	require.NoError(t, n.Close())
 
-	// Without the setting, the node has the default of 30 days, which shortens no policy.
+	// Without the setting, the stored retention stays.
 	settings.Buckets = testserver.Settings(settings.DataDir).Buckets
 	_, await = start()
 	lines := regexp.MustCompile(inForce+".*").FindAllString(await(inForce+"year retention=2y"), -1)

@@ -138,7 +138,8 @@ func TestProtocol47RetentionsThatChangeGiveTheAnswersOfTheModel(t *testing.T) {
 
 func runRetentionModel(t *testing.T, seed uint64) {
 	testserver.Allow503(t)
-	m := &retentionModel{site: newSite(t, seed), random: rand.New(rand.NewPCG(seed, 47)), rule: modelRule{policy: 30}, happened: make(map[string]int)}
+	m := &retentionModel{site: newSite(t, seed), random: rand.New(rand.NewPCG(seed, 47)), happened: make(map[string]int)}
+	m.rule.policy = int(metasvc.MaxRetention / day)
 	m.firstDay, m.tenantsFile = m.today()-10, filepath.Join(t.TempDir(), "tenants.yml")
 	require.NoError(t, os.WriteFile(m.tenantsFile, nil, 0o600))
 	m.startCluster(config.Restore{})

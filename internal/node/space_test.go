@@ -162,7 +162,7 @@ func shortenRetentionOfFullNodes(t *testing.T, size int, advice string) {
 			return status == want
 		})
 	}
-	restart(40 * day) // the default would count as absent
+	restart(40 * day)
 	nodes[0].awaitMetaVoters(t, size)
 	oldest := clock.Now().Add(-4 * day)
 	for age := range time.Duration(4) {

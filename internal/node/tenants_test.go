@@ -289,7 +289,7 @@ func TestANodeServesOnlyAfterItsTenantsFileIsAppliedOrWarns(t *testing.T) {
 
 func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 	t.Parallel()
-	s := testserver.Settings(t.TempDir())
+	s := testserver.MonthSettings(t.TempDir())
 	s.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yaml")
 	write := func(content string) {
 		t.Helper()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -87,7 +88,7 @@ func (s *State) CheckClock(p *Policy, now int64) *Refusal {
 
 // Expired reports whether a bucket that ends at end (ms) is past its retention at
 // now (ms, not negative).
-func (p *Policy) Expired(end, now int64) bool { return end <= now-p.Retention.Milliseconds() }
+func (p *Policy) Expired(end, now int64) bool { return end <= retention.Oldest(p.Retention, now) }
 
 // ReadEnd returns the time (ms, exclusive) up to which a bucket may have samples.
 // Samples accepted before a cut may be past the bucket's end.

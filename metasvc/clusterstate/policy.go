@@ -39,7 +39,7 @@ type PolicySpec struct {
 	Replicas int
 	// LateWindow is how long a bucket accepts late samples after its end.
 	LateWindow time.Duration
-	// Retention is the maximum age of samples.
+	// Retention is the maximum age of samples. With MaxRetention, they never expire.
 	Retention time.Duration
 	// FutureBound is how far ahead of the clock a sample may be.
 	FutureBound time.Duration
@@ -133,6 +133,9 @@ func (p *Policy) RetentionOf(t *Tenant) time.Duration {
 func (p *Policy) CheckTime(ts int64, now time.Time) error {
 	ms := now.UnixMilli()
 	if oldest := ms - p.Retention.Milliseconds(); ts < oldest {
+		if p.Retention == MaxRetention {
+			return quorate.Errorf(quorate.Invalid, "sample time %s is over 100 years ago, which no retention allows", quorate.FormatTime(ts))
+		}
 		return quorate.Errorf(quorate.Invalid, "sample time %s is older than the retention of %v under policy %q, which ends at %s",
 			quorate.FormatTime(ts), prommodel.Duration(p.Retention), p.Name, quorate.FormatTime(oldest))
 	}

@@ -40,8 +40,11 @@ type Config struct {
 	// it. The zero value means DefaultPolicy().
 	DefaultPolicy clusterstate.PolicySpec
 	// RetentionAbsent, ReplicasAbsent and LocalForAbsent mean that nobody has configured this value of
-	// DefaultPolicy. It then does not lower the stored one.
+	// DefaultPolicy. The stored one then stays; see wantedPolicy.
 	RetentionAbsent, ReplicasAbsent, LocalForAbsent bool
+	// RetentionDoubtful means that the retention of DefaultPolicy may have the wrong unit. It then does
+	// not shorten the stored one.
+	RetentionDoubtful bool
 	// ShardsAbsent means that nobody has configured the shards of DefaultPolicy. A stored policy
 	// then keeps the default number that it has, instead of getting AutoShards.
 	ShardsAbsent bool

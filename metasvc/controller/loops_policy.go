@@ -6,8 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/common/model"
-
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/cluster/placement"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -77,8 +76,8 @@ func dataNodes(s *clusterstate.State) (n int) {
 }
 
 // wantedPolicy returns the configured default policy, with the stored values that an
-// absent setting must not lower. Settings get lost with a mount or a unit file, and a
-// shorter retention deletes samples.
+// absent setting must not change. Settings get lost with a mount or a unit file, and
+// defaults differ between versions.
 func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 	want := cfg.DefaultPolicy
 	if s.Format() < clusterstate.ArchiveFormat {
@@ -95,8 +94,10 @@ func (cfg Config) wantedPolicy(s *clusterstate.State) clusterstate.PolicySpec {
 	if cfg.LocalForAbsent { // the cold days may not fit on the disk
 		want.LocalFor = stored.LocalFor
 	}
-	// The file of the last of several nodes had no effect until now, and may be out of date.
-	if cfg.RetentionAbsent || len(s.Nodes) > 1 {
+	switch {
+	case cfg.RetentionAbsent:
+		want.Retention = max(stored.Retention, want.Span) // no policy keeps less than its span
+	case cfg.RetentionDoubtful, len(s.Nodes) > 1: // the file of the last of several nodes may be out of date
 		want.Retention = max(want.Retention, stored.Retention)
 	}
 	// A node that was always alone has no replicas to lose, and takes no writes until
@@ -114,8 +115,8 @@ func (cfg Config) keptValues(s *clusterstate.State) (kept []string) {
 		return nil
 	}
 	want := cfg.wantedPolicy(s)
-	if want.Retention != cfg.DefaultPolicy.Retention {
-		kept = append(kept, fmt.Sprintf("buckets.retention: %s", model.Duration(want.Retention)))
+	if want.Retention > cfg.DefaultPolicy.Retention {
+		kept = append(kept, "buckets.retention: "+timetext.Duration(want.Retention))
 	}
 	if want.Replicas != cfg.DefaultPolicy.Replicas {
 		kept = append(kept, fmt.Sprintf("buckets.replicas: %d", want.Replicas))

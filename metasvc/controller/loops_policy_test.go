@@ -36,9 +36,27 @@ func TestTheLastNodeLowersNoRetentionAndNothingByAnAbsentSetting(t *testing.T) {
 	if p := configure(48*time.Hour, 1, false); p.Retention != year || p.Replicas != 1 {
 		t.Errorf("given settings made the policy %+v", p)
 	}
-	if p := configure(2*year, 1, true); p.Retention != 2*year || w.cfg.keptValues(w.state()) != nil {
-		t.Errorf("a longer default made the policy %+v", p)
+	if p := configure(2*year, 1, false); p.Retention != 2*year || w.cfg.keptValues(w.state()) != nil {
+		t.Errorf("a longer setting made the policy %+v", p)
 	}
+}
+
+func TestProtocol11OnlyAGivenRetentionChangesThatOfASingleNode(t *testing.T) {
+	const month, forever = 30 * 24 * time.Hour, clusterstate.MaxRetention
+	w := newWard(t, "a")
+	restart := func(cfg Config, retention time.Duration) time.Duration {
+		w.cfg = cfg
+		w.cfg.DefaultPolicy = w.state().Policies[1].PolicySpec
+		w.cfg.DefaultPolicy.Retention = retention
+		w.settle(func(cfg Config, v view) ([]Action, error) { return planPolicy(cfg, v), nil })
+		return w.state().Policies[1].Retention
+	}
+	require.Equal(t, month, restart(Config{}, month))
+	require.Equal(t, month, restart(Config{RetentionAbsent: true}, forever), "an upgrade keeps the stored retention")
+	require.Empty(t, w.cfg.keptValues(w.state()))
+	require.Equal(t, forever, restart(Config{}, forever))
+	require.Equal(t, forever, restart(Config{RetentionDoubtful: true}, month))
+	require.Equal(t, month, restart(Config{}, month))
 }
 
 func TestANewPolicyWaitsForTheFormatOfItsValues(t *testing.T) {

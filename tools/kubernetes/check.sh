@@ -34,6 +34,7 @@ renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 1000680000 fsGroup: 0' 
 renders 'image.*' 'image: quorate:latest imagePullPolicy: Never' --set=image.tag=latest,image.pullPolicy=Never
 renders 'azure.*' 'azure.workload.identity/client-id: archive azure.workload.identity/use: true' --values=e2e/testdata/all-values.yaml
 rejects retension=1y retension
+helm template quorate "$chart" --set=retention=forever --set='tenantsFile.tenants.acme.retention_filters[0]=up:forever' >/dev/null
 rejects retention=12 retention
 rejects retention=6m retention # minutes, not months
 rejects tenantsFile.tenants.acme.retention=6m 'not months'

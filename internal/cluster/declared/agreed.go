@@ -65,8 +65,9 @@ func agree(before, settings, policy map[string]string) map[string]string {
 }
 
 // otherDefaults are the values that a policy gets without a setting, besides the setting's own
-// default: three replicas if three nodes found the cluster, and two shards before format 10.
-var otherDefaults = map[string]string{"replicas": "3", "shards": "2"}
+// default: three replicas if three nodes found the cluster, two shards before format 10, and 30 days
+// if 0.6.0 or an earlier version has founded it.
+var otherDefaults = map[string]string{"replicas": "3", "shards": "2", "retention": "30d"}
 
 // agreeOnDefaults adds the agreed values of absent settings whose other default is in force. A
 // setting that is given later can then replace the value. Recorded values stay, because they may

@@ -15,13 +15,17 @@ import (
 )
 
 // In a story, "ab=1y" restarts the nodes a and b with that retention, and "ctl=1y" is a command.
-// The policy begins with 30d, which is also the default, and the nodes without agreed values.
+// The policy begins with 30d, the default of earlier versions, and the nodes without agreed values.
 func TestProtocol11SettingsReplaceOnlyTheirOwnValue(t *testing.T) {
 	for name, c := range map[string]struct{ story, want string }{
 		"a rolling restart":             {"abc=30d a=1y b=1y c=1y", "1y"},
 		"one that is not over":          {"abc=30d a=7d b=7d", "30d"},
 		"a shorter retention":           {"abc=30d abc=1y abc=7d", "7d"},
 		"files that differ":             {"abc=30d ab=7d c=8d", "30d"},
+		"no line at all":                {"abc=", "30d"},
+		"a line that keeps everything":  {"abc= abc=forever", "forever"},
+		"a first retention":             {"ctl=forever abc= abc=90d", "90d"},
+		"a command keeps everything":    {"abc=30d ctl=forever abc=30d", "forever"},
 		"a new line":                    {"abc= abc=1y", "1y"},
 		"a lost line":                   {"abc=30d abc=1y abc=", "1y"},
 		"a line that one node lacks":    {"abc= ab=7d", "30d"},
@@ -37,9 +41,10 @@ func TestProtocol11SettingsReplaceOnlyTheirOwnValue(t *testing.T) {
 		policy, all := map[string]string{"retention": "30d"}, make(metasvc.Declarations)
 		observe := func() {
 			for _, d := range all {
-				settings := map[string]string{"retention": "30d"}
+				settings := config.Default().Buckets.Values()
 				maps.Copy(settings, d.Buckets)
 				d.Agreed = agree(d.Agreed, settings, policy)
+				agreeOnDefaults(d.Agreed, d.Buckets, policy)
 			}
 		}
 		for step := range strings.FieldsSeq(c.story) {

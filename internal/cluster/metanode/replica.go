@@ -153,11 +153,12 @@ func (s *Service) newController(group *raftset.Group, machine *metasvc.StateMach
 		Logger:            s.config.Logger,
 		Registerer:        metrics,
 
-		RetentionAbsent: s.config.Settings.RetentionAbsent() || s.config.Settings.RetentionDoubt() != "", // neither may shorten it
-		ReplicasAbsent:  s.config.Settings.ReplicasAbsent(),
-		ShardsAbsent:    s.config.Settings.ShardsAbsent(),
-		Founders:        s.config.Settings.Cluster.Expect,
-		LocalForAbsent:  s.config.Settings.LocalForAbsent(),
+		RetentionAbsent:   s.config.Settings.RetentionAbsent(),
+		RetentionDoubtful: s.config.Settings.RetentionDoubt() != "",
+		ReplicasAbsent:    s.config.Settings.ReplicasAbsent(),
+		ShardsAbsent:      s.config.Settings.ShardsAbsent(),
+		Founders:          s.config.Settings.Cluster.Expect,
+		LocalForAbsent:    s.config.Settings.LocalForAbsent(),
 	})
 }
 

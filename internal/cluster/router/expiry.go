@@ -47,7 +47,7 @@ func (e *expiry) shardOf(b *metasvc.Bucket, shard int) Shard {
 func (e *expiry) layers(base, overlay *metasvc.ReplicaSet) Shard {
 	s := Shard{Base: base, Overlay: overlay, Oldest: math.MinInt64}
 	if len(e.rule.Filters) == 0 {
-		s.Oldest = e.now - e.rule.General.Milliseconds()
+		s.Oldest = retention.Oldest(e.rule.General, e.now)
 		return s
 	}
 	end := base.ReadRange().End

@@ -26,6 +26,9 @@ type seriesRetention struct {
 // checkTime checks a timestamp against the rules for all series of the tenant. It also returns the oldest
 // time that the retention allows.
 func (q *request) checkTime(policy *metasvc.Policy, t int64) (oldest int64, err error) {
+	if err := q.checkUnit(policy, t); err != nil {
+		return 0, err
+	}
 	keep := policy.RetentionOf(&q.tenant)
 	if len(q.tenant.RetentionFilters) > 0 {
 		unlimited := *policy
@@ -38,6 +41,30 @@ func (q *request) checkTime(policy *metasvc.Policy, t int64) (oldest int64, err 
 			quorate.FormatTime(t), model.Duration(keep), quorate.FormatTime(oldest))
 	}
 	return oldest, err
+}
+
+const (
+	// nearEpoch (ms) is about 50 days. Any Unix time up to the year 2106 comes this near to the start of 1970
+	// if it is read in too small a unit, or cut to 32 bits.
+	nearEpoch = 1 << 32
+	// farFuture (ms) is in the year 5138. Any Unix time since 1973 is later if it is read in too large a unit.
+	farFuture = 1e14
+)
+
+// checkUnit rejects a timestamp that plainly has the wrong unit. Times near the start of 1970 pass only if
+// somebody has chosen a retention that reaches them, such as 100y.
+func (q *request) checkUnit(policy *metasvc.Policy, t int64) error {
+	if t >= farFuture {
+		return quorate.Errorf(quorate.Invalid, "sample time %d ms is thousands of years in the future, so its unit seems wrong, as when nanoseconds are taken for milliseconds", t)
+	}
+	if t <= -nearEpoch || t >= nearEpoch {
+		return nil
+	}
+	if keep := policy.RuleOf(&q.tenant).Longest(); keep < metasvc.MaxRetention && t >= q.now-keep.Milliseconds() {
+		return nil
+	}
+	return quorate.Errorf(quorate.Invalid, "sample time %s is near the start of 1970, so it is missing or its unit seems wrong, as when seconds are taken for milliseconds",
+		quorate.FormatTime(t))
 }
 
 // isExpiring reports whether the tenant's filters hide series of a bucket that ends at end (ms).

@@ -38,3 +38,23 @@ func TestProtocol47ASeriesIsAcceptedWhileItIsVisible(t *testing.T) {
 	require.Equal(t, 3, refused)
 	require.Len(t, r.client.Map().Buckets(1), 2, "expired series open no bucket")
 }
+
+func TestOnlyAChosenRetentionAdmitsTimesNearTheEpoch(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	for keep, admits := range map[time.Duration]bool{year: false, 100 * year: true, metasvc.MaxRetention: false} {
+		q, policy := request{now: now.UnixMilli()}, &metasvc.Policy{Horizon: metasvc.NoHorizon}
+		policy.Retention = keep
+		for _, slip := range []int64{0, -1, now.Unix(), int64(int32(now.UnixMilli()))} {
+			_, err := q.checkTime(policy, slip)
+			if admits {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, "seconds are taken for milliseconds", keep)
+			}
+		}
+		_, err := q.checkTime(policy, now.UnixMicro())
+		require.ErrorContains(t, err, "unit seems wrong")
+		_, err = q.checkTime(policy, time.Date(1970, time.March, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
+		require.Equal(t, keep > year, err == nil, keep)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -50,7 +51,7 @@ func (a *policyAPI) listPolicy(p *metasvc.Policy) Policy {
 	listed := Policy{
 		ID: p.ID, Name: p.Name, Span: model.Duration(p.Span).String(), Replicas: p.Replicas,
 		Shards: p.ShardsAmong(a.client.Map().Nodes()), AutoShards: p.AutoShards,
-		LateWindow: model.Duration(p.LateWindow).String(), Retention: model.Duration(p.Retention).String(),
+		LateWindow: model.Duration(p.LateWindow).String(), Retention: timetext.Duration(p.Retention),
 		FutureBound: model.Duration(p.FutureBound).String(), Zones: p.Zones,
 		Warning: a.tenancy.ReplicasWarning(p.PolicySpec),
 	}
@@ -158,8 +159,8 @@ func (a *policyAPI) alterPolicy(r *http.Request) (any, error) {
 	policy := m.PolicyNamed(name)
 	declared := metasvc.Declared(m.Nodes(), slices.Values(a.cluster.beatList(r.Context())), time.Time{}, a.now())
 	if longest, nodes := declared.Longest(policy); len(nodes) > 0 {
-		warnings = append(warnings, fmt.Sprintf("no day of the last %v is dropped while the files of %s ask for that retention: change it there too",
-			model.Duration(longest), strings.Join(nodes, ", ")))
+		warnings = append(warnings, fmt.Sprintf("no day is dropped that the files of %s keep with their retention of %s: change it there too",
+			strings.Join(nodes, ", "), timetext.Duration(longest)))
 	}
 	return warned{a.listPolicy(policy), warnings}, nil
 }

@@ -59,9 +59,9 @@ func TestAPolicyThatCannotWorkIsNotCreated(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), testserver.Now)
 	for parameters, want := range map[string]string{
-		"policy=year&retention=forever": `policy "year": retention: "forever" is not a duration`,
-		"policy=safe&replicas=3":        `policy "safe": 3 replicas need as many data nodes, and the cluster has 1: add nodes first`,
-		"policy=default&replicas=1":     `policy "default" exists`,
+		"policy=year&retention=long": `policy "year": retention: "long" is not a duration`,
+		"policy=safe&replicas=3":     `policy "safe": 3 replicas need as many data nodes, and the cluster has 1: add nodes first`,
+		"policy=default&replicas=1":  `policy "default" exists`,
 	} {
 		status, text := n.RequestAdmin(t, http.MethodPost, "/api/v1/admin/policies/create?"+parameters, nil)
 		if status != http.StatusBadRequest || !strings.Contains(strings.ReplaceAll(text, `\"`, `"`), want) {

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/query/cardinality"
@@ -73,7 +72,7 @@ func (a *retentionAPI) policyChangeOf(t metasvc.Tenant) *PolicyChange {
 		return nil
 	}
 	return &PolicyChange{
-		Policy: p.Name, Before: model.Duration(p.FormerRetention).String(), After: model.Duration(p.Retention).String(),
+		Policy: p.Name, Before: timetext.Duration(p.FormerRetention), After: timetext.Duration(p.Retention),
 		GraceEnds: toSecond(p.Shortened + retention.Grace.Milliseconds()),
 	}
 }

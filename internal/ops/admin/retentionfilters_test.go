@@ -14,7 +14,7 @@ import (
 
 func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	n := startNode(t, testserver.MonthSettings(t.TempDir()), testserver.Now)
 	ask := func(request string, want int, says string) {
 		t.Helper()
 		method, path, _ := strings.Cut(request, " ")

@@ -84,7 +84,7 @@ func previewOf(t *testing.T, n *server, general string, filters ...string) *rete
 
 func TestEveryPreviewAndTheStatusNameTheReadersThatAreCutShort(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	n := startNode(t, testserver.MonthSettings(t.TempDir()), testserver.Now)
 	writeDays(t, n, []int{20, 2}, `outages{env="live"}`, `outages{env="dev"}`, `budget{job="slo"}`)
 	storeRules(t, n,
 		"Month", `sum_over_time(outages[30d])`, "Live", `sum_over_time(outages{env="live"}[30d])`, "Budget", `max_over_time(budget[20d:1d])`,
@@ -126,7 +126,7 @@ func TestEveryPreviewAndTheStatusNameTheReadersThatAreCutShort(t *testing.T) {
 
 func TestAPreviewNamesTheHistogramsThatItSeparates(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	n := startNode(t, testserver.MonthSettings(t.TempDir()), testserver.Now)
 	writeDays(t, n, []int{0}, `h_bucket{le="1",env="dev"}`, `h_bucket{le="+Inf",env="dev"}`, `h_sum{env="dev"}`, `h_count{env="dev"}`,
 		`s{quantile="0.5"}`, `s_sum`, `s_count`, `thread_count`, `thread`)
 	for filter, want := range map[string]string{
@@ -149,7 +149,7 @@ func TestAPreviewNamesTheHistogramsThatItSeparates(t *testing.T) {
 
 func TestAdviceThatPromisesASavingKeepsNothingLonger(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
+	n := startNode(t, testserver.MonthSettings(t.TempDir()), testserver.Now)
 	writeDays(t, n, []int{20, 8}, `jobs{env="live"}`, `jobs{env="test"}`, `tests{env="test"}`, `plain`, `slo`)
 	storeRules(t, n, "Live", `sum_over_time(jobs{env="live"}[30d])`, "Test", `sum_over_time(jobs{env="test"}[30d])`, "Goal", `sum_over_time(slo[30d])`)
 	n.Operate(t, http.MethodPost, "retention?"+url.Values{"add": {`{env="test"}:2d`, `{__name__=~"slo.*"}:2y`}}.Encode(), nil)

@@ -15,7 +15,7 @@ func TestARetentionIsRejectedIfDoubtfulAndSaysWhatItDeletes(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testserver.Settings(t.TempDir()), testserver.Now)
 	n.WriteJobs(t, testserver.Now().Add(-10*24*time.Hour), 1)
-	const oneDay = "from 30d to 5d deletes the samples of up to 1 stored day"
+	const oneDay = "from forever to 5d deletes the samples of up to 1 stored day"
 	for _, step := range []struct {
 		request string
 		status  int

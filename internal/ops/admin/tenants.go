@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -64,7 +63,7 @@ func (a *tenantAPI) listTenant(m *metasvc.Map, t metasvc.Tenant) Tenant {
 		l.Policy = p.Name
 	}
 	if t.Retention > 0 {
-		l.Retention = model.Duration(t.Retention).String()
+		l.Retention = timetext.Duration(t.Retention)
 	}
 	return l
 }
@@ -140,7 +139,7 @@ func keptFor(m *metasvc.Map, t metasvc.Tenant) string {
 	if p := m.Policy(t.Placements[len(t.Placements)-1].Policy); p != nil && (retention == 0 || p.Retention < retention) {
 		retention = p.Retention
 	}
-	return model.Duration(retention).String()
+	return timetext.Duration(retention)
 }
 
 // TenantDetails is a tenant with the policies of its samples.
@@ -227,7 +226,7 @@ func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 		return nil, err
 	}
 	tenant.Retention = retention
-	return warned{TenantRetention{name, model.Duration(retention).String(), a.tenancy.RetentionWarning(tenant)}, warnings}, nil
+	return warned{TenantRetention{name, timetext.Duration(retention), a.tenancy.RetentionWarning(tenant)}, warnings}, nil
 }
 
 // Pair is an HA cluster of Prometheus servers.

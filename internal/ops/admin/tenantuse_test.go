@@ -70,7 +70,7 @@ func TestOperatorsSeeWhoIsNearALimit(t *testing.T) {
 	if len(full.Exceeded) != 1 || full.Exceeded[0].Limit != "max_global_series_per_user" || full.Exceeded[0].PerSecond == 0 {
 		t.Fatalf("the exceeded limits are %+v", full.Exceeded)
 	}
-	if other.KeptFor != "30d" || other.Limits != (admin.UseLimits{}) || other.Exceeded != nil {
+	if other.KeptFor != "forever" || other.Limits != (admin.UseLimits{}) || other.Exceeded != nil {
 		t.Errorf("%+v", other)
 	}
 	awaitProblems := func(want int) {

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -44,7 +45,7 @@ func policyChanges(from, to metasvc.PolicySpec) string {
 			changed = append(changed, fmt.Sprintf("%s %v → %v", name, from, to))
 		}
 	}
-	note("retention", model.Duration(from.Retention), model.Duration(to.Retention))
+	note("retention", timetext.Duration(from.Retention), timetext.Duration(to.Retention))
 	note("replicas", from.Replicas, to.Replicas)
 	note("shards", from.Shards, to.Shards)
 	note("auto shards", from.AutoShards, to.AutoShards)

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate/internal/base/shelltext"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -211,12 +210,12 @@ func (f *finder) retentions() (ofDefault bool) {
 		if len(nodes) == 0 {
 			continue
 		}
-		asked, has := model.Duration(longest), model.Duration(policy.Retention)
+		asked, has := timetext.Duration(longest), timetext.Duration(policy.Retention)
 		p := Problem{
 			ID: "retention/longer/" + policy.Name, Level: Attention, Nodes: nodes,
 			What:    fmt.Sprintf("The retention of %v in the files of %s is not in force", asked, and(nodes)),
 			Effect:  fmt.Sprintf("Policy %s has %v. Queries do not see older samples, and writes of them are rejected.", policy.Name, has),
-			Self:    fmt.Sprintf("It drops no day of the last %v, so the disks fill further.", asked),
+			Self:    "It drops no day that those files would keep, so the disks fill further.",
 			Todo:    f.retentionAdvice(policy, asked, nodes),
 			Command: "quorate ctl policies describe " + shelltext.Word(policy.Name),
 		}
@@ -235,8 +234,8 @@ func (f *finder) retentions() (ofDefault bool) {
 
 // retentionAdvice says how to make a policy agree with nodes whose files ask for a longer retention. Either
 // value may be the intended one, so it describes both ways.
-func (f *finder) retentionAdvice(policy *metasvc.Policy, asked model.Duration, nodes []string) string {
-	has := model.Duration(policy.Retention)
+func (f *finder) retentionAdvice(policy *metasvc.Policy, asked string, nodes []string) string {
+	has := timetext.Duration(policy.Retention)
 	lower := "lower the longer retentions in the tenants file of " + and(nodes)
 	if policy.Name == metasvc.DefaultPolicyName {
 		if len(f.Map.Nodes()) == 1 {

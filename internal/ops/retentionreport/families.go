@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/tenant/retention"
@@ -25,9 +26,9 @@ type Family struct {
 
 // Part is a metric of a Family, with the range of the retentions of its series.
 type Part struct {
-	Metric   string         `json:"metric"`
-	Shortest model.Duration `json:"shortest"`
-	Longest  model.Duration `json:"longest"`
+	Metric   string `json:"metric"`
+	Shortest string `json:"shortest"`
+	Longest  string `json:"longest"`
 }
 
 // String describes the family in a sentence.
@@ -104,7 +105,7 @@ func (c *count) parts(ctx context.Context, rules Rules) (map[string]Part, error)
 			return nil, err
 		}
 		for _, m := range costs.Metrics {
-			parts[m.Metric] = Part{m.Metric, cmp.Or(parts[m.Metric].Shortest, model.Duration(keep)), model.Duration(keep)}
+			parts[m.Metric] = Part{m.Metric, cmp.Or(parts[m.Metric].Shortest, timetext.Duration(keep)), timetext.Duration(keep)}
 		}
 		shorter = keep
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/ops/metricreport"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/tenant/retention"
@@ -45,7 +46,7 @@ func (a Advisor) shorten(ctx context.Context, advice *Advice, c Change, metrics 
 		return err
 	}
 	others := a.Tenant.overlapping(metrics, plain)
-	advice.Retention = model.Duration(c.Keep).String()
+	advice.Retention = timetext.Duration(c.Keep)
 	advice.Summary = fmt.Sprintf("Queries stop showing days older than %s at once. These leave the disks after a week; until then, the change can be undone.", advice.Retention)
 	if narrowed := a.Tenant.narrowed(metrics, plain, len(further)); p.lengthens && len(narrowed) > 0 {
 		switch better, err := a.propose(ctx, metrics, narrowed, further); {
@@ -79,7 +80,7 @@ func (a Advisor) shorten(ctx context.Context, advice *Advice, c Change, metrics 
 		advice.Summary += fmt.Sprintf(" Series that also match %s get the longer retention.", strings.Join(textsOf(others), " or "))
 	}
 	if now := a.Tenant.retentionOf(plain.Selector); c.Keep >= now {
-		advice.warn("%s is not shorter than the present retention of %v.", advice.Retention, model.Duration(now))
+		advice.warn("%s is not shorter than the present retention of %v.", advice.Retention, timetext.Duration(now))
 	}
 	return a.Tenant.writeFilters(advice, p.filters)
 }

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
@@ -102,7 +101,7 @@ func (r Registry) RetentionWarning(t metasvc.Tenant) string {
 		return ""
 	}
 	return fmt.Sprintf("policy %q keeps samples for only %v, so the retention of %v of tenant %q has no effect until the policy's is raised",
-		p.Name, model.Duration(p.Retention), model.Duration(t.Retention), t.Name)
+		p.Name, timetext.Duration(p.Retention), timetext.Duration(t.Retention), t.Name)
 }
 
 // CreatePolicy creates a policy. The values are written as the settings buckets.*; the

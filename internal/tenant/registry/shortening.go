@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/counttext"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -39,7 +38,7 @@ func (s Shortening) String() string {
 	if s.Grace && s.Days > 0 {
 		loss += "; they are hidden at once, and a longer retention shows them again during the grace of up to a week"
 	}
-	return fmt.Sprintf("shortening the retention from %v to %v %s", model.Duration(s.From), model.Duration(s.To), loss)
+	return fmt.Sprintf("shortening the retention from %v to %v %s", timetext.Duration(s.From), timetext.Duration(s.To), loss)
 }
 
 // PolicyShortening returns what a change of a policy's retention deletes.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 )
 
 const (
@@ -16,8 +16,8 @@ const (
 	MaxFilters = 32
 	// MaxFilterBytes is the maximum length of their selectors together.
 	MaxFilterBytes = 16 << 10
-	// MaxKeep is the longest retention. With it, calculations with timestamps cannot overflow.
-	MaxKeep = 100 * 366 * 24 * time.Hour
+	// MaxKeep is the longest retention. It stands for no limit, yet calculations with timestamps cannot overflow.
+	MaxKeep = timetext.Forever
 )
 
 // Filter is the retention of the series that match a selector.
@@ -27,7 +27,7 @@ type Filter struct {
 }
 
 // String returns the filter in the form {env="dev"}:1w.
-func (f Filter) String() string { return f.Selector + ":" + model.Duration(f.Keep).String() }
+func (f Filter) String() string { return f.Selector + ":" + timetext.Duration(f.Keep) }
 
 // Texts returns the String of each filter.
 func Texts(filters []Filter) (texts []string) {
@@ -44,7 +44,7 @@ func ParseFilter(text string) (Filter, error) {
 		return Filter{}, quorate.Errorf(quorate.Invalid, "a retention filter of %d bytes is over the limit of %d", len(text), MaxFilterBytes)
 	}
 	colon := strings.LastIndexByte(text, ':')
-	keep, err := model.ParseDuration(strings.TrimSpace(text[colon+1:]))
+	keep, err := timetext.ParseDuration(strings.TrimSpace(text[colon+1:]))
 	if colon < 0 || err != nil {
 		return Filter{}, quorate.Errorf(quorate.Invalid, `retention filter %#q must end with a colon and a duration with its unit, as in {env="dev"}:7d`, text)
 	}
@@ -52,7 +52,7 @@ func ParseFilter(text string) (Filter, error) {
 	if err != nil {
 		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q: %w", text, err)
 	}
-	f := Filter{Selector: spell(matchers), Keep: time.Duration(keep)}
+	f := Filter{Selector: spell(matchers), Keep: keep}
 	return f, Check([]Filter{f})
 }
 
@@ -92,7 +92,7 @@ func Check(filters []Filter) error {
 		case size > MaxFilterBytes:
 			return quorate.Errorf(quorate.Invalid, "the selectors of the retention filters are over the limit of %d bytes together", MaxFilterBytes)
 		case f.Keep <= 0 || f.Keep > MaxKeep || f.Keep%time.Millisecond != 0:
-			return quorate.Errorf(quorate.Invalid, "retention filter %#q: the duration must be from 1ms to 100y", f)
+			return quorate.Errorf(quorate.Invalid, "retention filter %#q: the duration must be from 1ms to 100y, or forever", f)
 		case slices.ContainsFunc(filters[:i], func(o Filter) bool { return o.Selector == f.Selector }):
 			return quorate.Errorf(quorate.Invalid, "two retention filters have the selector %#q", f.Selector)
 		}

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -33,7 +34,15 @@ func (r Rule) Shortest() time.Duration {
 	return shortest
 }
 
-func expired(keep time.Duration, end, now int64) bool { return end <= now-keep.Milliseconds() }
+// Oldest returns the time of the oldest sample that a retention keeps at now. Both are in ms since the epoch.
+func Oldest(keep time.Duration, now int64) int64 {
+	if keep == MaxKeep {
+		return math.MinInt64
+	}
+	return now - keep.Milliseconds()
+}
+
+func expired(keep time.Duration, end, now int64) bool { return end <= Oldest(keep, now) }
 
 // Stage returns how many of the rule's durations have run out for a bucket. Buckets at the same
 // stage show the same series.

@@ -19,6 +19,13 @@ func onLoopback(s config.Config, dir string) config.Config {
 	return s
 }
 
+// MonthSettings returns Settings with a retention of 30 days.
+func MonthSettings(dir string) config.Config {
+	s := Settings(dir)
+	s.Buckets.Retention = 30 * 24 * time.Hour
+	return s
+}
+
 // HourlySettings returns Settings with buckets of an hour, which wait for late
 // samples so long that only a request seals them.
 func HourlySettings(dir string) config.Config {

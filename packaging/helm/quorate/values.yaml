@@ -9,7 +9,7 @@ image:
 replicationFactor: 3
 # The number of pods. Without it, an installation gets replicationFactor pods, and an upgrade keeps their number.
 replicas: null
-# How long samples are kept, such as 90d or 1y. Without it, a new cluster keeps them for 30 days.
+# How long samples are kept, such as 90d, 1y or forever. Without it, a new cluster keeps everything.
 retention: ""
 
 # Kubernetes does not let these change after the installation. To grow a volume, edit its claim.
