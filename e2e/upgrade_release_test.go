@@ -10,7 +10,7 @@ import (
 )
 
 // lastRelease is the commit from which users upgrade.
-const lastRelease = "8e3661b"
+const lastRelease = "a321674"
 
 // buildLastRelease returns the path of that release's server. It needs the repository's history.
 func buildLastRelease(t *testing.T) string {
