@@ -51,7 +51,7 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 	counted := countedQuerier{q, p.share, steps, p.starts, selectsByOrder(p.statement.Expr)}
 	if err = p.run(p.ctx, counted); errors.Is(err, plan.ErrLeftToEngine) {
 		p.share.again()
-		return counted, nil
+		return withInfoByTenant(p.ctx, counted, p.statement.Expr), nil
 	}
 	_ = q.Close() // as the engine does
 	if panicked, ok := errors.AsType[*workers.PanicError](err); ok {
@@ -80,9 +80,7 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 		ReadRange: func(ctx context.Context, matchers []*labels.Matcher) (*plan.Result, error) {
 			return p.readRange(ctx, q, matchers)
 		},
-		Reparse: func(ctx context.Context) (upstream.Query, error) {
-			return p.parse(ctx, p.engine.forParts(p.maxValues), storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return lentQuerier{q}, nil }))
-		},
+		Reparse: func(ctx context.Context) (upstream.Query, error) { return p.reparse(ctx, q) },
 	})
 	timer := p.stats.Timers.GetTimer(stats.InnerEvalTime).Start()
 	p.answer, err = tree.Run(ctx)
@@ -96,6 +94,14 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 		return err
 	}
 	return p.share.returns(p.answer.Series)
+}
+
+// reparse prepares the query once more, for a fallback. The plan replaces its expression by the part that falls back.
+func (p *planning) reparse(ctx context.Context, q storage.Querier) (query upstream.Query, err error) {
+	query, err = p.parse(ctx, p.engine.forParts(p.maxValues), storage.QueryableFunc(func(int64, int64) (storage.Querier, error) {
+		return withInfoByTenant(ctx, lentQuerier{q}, query.Statement().(*parser.EvalStmt).Expr), nil
+	}))
+	return query, err
 }
 
 // sourceOf returns a querier as the source of a plan, or nil if its storage evaluates no kernels.

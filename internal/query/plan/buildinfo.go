@@ -11,7 +11,10 @@ import (
 )
 
 func (b builder) info(c *parser.Call, at steps) *node {
-	var o infoJoin
+	o := infoJoin{target: byTarget}
+	if b.partition != "" {
+		o.target = byTarget.keeping(b.partition, true)
+	}
 	if len(c.Args) > 1 {
 		for _, m := range c.Args[1].(*parser.VectorSelector).LabelMatchers {
 			if m.Name == labels.MetricName {

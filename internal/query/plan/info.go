@@ -19,6 +19,8 @@ type infoJoin struct {
 	plan kernel.Plan
 	// metrics match the names of info series. wanted are the other matchers of the second argument.
 	metrics, wanted []*labels.Matcher
+	// target has the labels that identify a target: those of byTarget, and the partition.
+	target grouping
 }
 
 var (
@@ -47,7 +49,7 @@ func (o infoJoin) evaluate(ctx context.Context, t *task, in [][]row) ([]row, err
 			out = append(out, r)
 		}
 	}
-	targets, err := byTarget.divide(ctx, t, rows)
+	targets, err := o.target.divide(ctx, t, rows)
 	if err != nil || len(rows) == 0 {
 		return out, err
 	}
@@ -80,7 +82,7 @@ func (o infoJoin) read(ctx context.Context, t *task, targets groups[row]) ([][][
 	for g, rows := range targets.members {
 		guides[g] = rows[0]
 	}
-	o.plan.Matchers = slices.Concat(o.plan.Matchers, matchersOf(guides, byTarget.names))
+	o.plan.Matchers = slices.Concat(o.plan.Matchers, matchersOf(guides, o.target.names))
 	rows, err := (&leaf{Plan: o.plan}).evaluate(ctx, t, nil)
 	if err != nil || hasHistograms(rows) {
 		return nil, cmp.Or[error](err, errHistograms)
@@ -91,7 +93,7 @@ func (o infoJoin) read(ctx context.Context, t *task, targets groups[row]) ([][][
 	}
 	infos := make([][][]row, len(guides))
 	for _, rows := range metrics.members {
-		found, err := byTarget.divide(ctx, t, rows)
+		found, err := o.target.divide(ctx, t, rows)
 		if err == nil && len(found.members) < len(rows) {
 			found, err = o.readTimes(ctx, t, rows[0].Labels.Get(labels.MetricName))
 		}
@@ -117,7 +119,7 @@ func (o infoJoin) readTimes(ctx context.Context, t *task, metric string) (found 
 		return found, err
 	}
 	t.outcome.annotations.Merge(answer.Warnings)
-	if found, err = byTarget.divide(ctx, t, answer.Series); err != nil {
+	if found, err = o.target.divide(ctx, t, answer.Series); err != nil {
 		return found, err
 	}
 	return found, eachTile(ctx, t, found.members, func(times *[]float64, at tile, alive []int) error {

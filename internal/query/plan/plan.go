@@ -35,7 +35,7 @@ type Query struct {
 	// StartTimestamps is Prometheus' option use-start-timestamps. Reparse must set the same.
 	StartTimestamps bool
 	Source          Source
-	// Partition, unless empty, is a label across whose values the source cannot aggregate.
+	// Partition, unless empty, is a label across whose values the source cannot aggregate, and info() does not join.
 	Partition string
 	// Reparse returns the same query for Prometheus' engine, over the same views. Each fallback
 	// needs another, since the engine changes what it evaluates.
