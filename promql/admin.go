@@ -1,16 +1,14 @@
 package promql
 
 import (
-	"cmp"
 	"context"
-	"io"
 	"net/http"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpform"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
 
@@ -66,15 +64,12 @@ func (a *API) adminRoutes(enabled bool) (routes []route) {
 // limit the time range, which is unlimited by default. It responds after everything is
 // deleted.
 func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
-	request, err := a.parseSelection(r)
-	if err == nil {
-		err = cmp.Or(checkBodyIsForm(r), checkEndIsClear(r))
-	}
+	request, err := a.parseDeletion(r)
 	if err != nil {
 		a.refuse(w, err)
 		return
 	}
-	tenant, err := tenantOf(r.Context())
+	tenant, err := changedTenant(r.Context())
 	for _, matchers := range filterOf(r.Context()).Narrow(request.selectors...) {
 		if err != nil || !tenant.Found {
 			break
@@ -84,29 +79,38 @@ func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 	a.done(w, err)
 }
 
-// checkBodyIsForm rejects a body whose parameters were not read, because they may narrow a deletion.
-// It accepts the empty JSON that some clients send with every POST.
-func checkBodyIsForm(r *http.Request) error {
-	notAForm := quorate.Errorf(quorate.Invalid, "the body is not a form: send parameters in the URL, or as application/x-www-form-urlencoded")
-	for name := range r.PostForm {
-		if strings.Contains(name, `"`) { // curl sends JSON with the type of a form
-			return notAForm
-		}
+// parseDeletion is parseSelection without upstream's leniency, by which a lost time range deletes all samples.
+func (a *API) parseDeletion(r *http.Request) (selection, error) {
+	if err := httpform.Check(r, "match[]...", "start", "end", "extra_label...", "extra_filters[]...", "extra_filters..."); err != nil {
+		return selection{}, err
 	}
-	if r.Body == nil || len(r.PostForm) > 0 {
-		return nil
+	s, err := a.parseSelection(r)
+	if err != nil {
+		return s, err
 	}
-	const enough = 16
-	body, err := io.ReadAll(io.LimitReader(r.Body, enough))
-	if text := strings.TrimSpace(string(body)); err == nil && len(body) < enough && (text == "" || text == "{}" || text == "null") {
-		return nil
+	return s, checkRangeIsClear(r, s)
+}
+
+// changedTenant returns the tenant whose samples a request deletes. A misspelt name must not look like
+// a success. Only the anonymous tenant may be missing: nobody names it, and it is created by its first sample.
+func changedTenant(ctx context.Context) (Tenant, error) {
+	tenant, err := tenantOf(ctx)
+	if err != nil || tenant.Found {
+		return tenant, err
 	}
-	return notAForm
+	if r, _ := requestOf(ctx); r.name != quorate.AnonymousTenant {
+		return tenant, quorate.Errorf(quorate.NotFound, "tenant %q does not exist; quorate ctl tenants list shows the names", r.name)
+	}
+	return tenant, nil
 }
 
 // serveCleanTombstones responds after the space is free.
 func (a *API) serveCleanTombstones(w http.ResponseWriter, r *http.Request) {
-	tenant, err := tenantOf(r.Context())
+	if err := httpform.Check(r); err != nil {
+		a.refuse(w, err)
+		return
+	}
+	tenant, err := changedTenant(r.Context())
 	if err == nil && tenant.Found {
 		err = a.config.Admin.CleanTombstones(r.Context(), tenant.ID)
 	}

@@ -91,13 +91,21 @@ func TestNothingIsDeletedByARequestWithAnErrorInIt(t *testing.T) {
 	a := &admin{}
 	s := serve(t, withAdmin(a, true))
 	for query, says := range map[string]string{
-		"":                        "no match[] parameter provided",
-		"match[]=up&match[]=up{":  "unexpected end of input",
-		"match[]=up&start=monday": `invalid parameter "start": invalid time value for 'start': cannot parse "monday" to a valid timestamp`,
-		"match[]=up&end=x":        `invalid parameter "end"`,
+		"":                                         "no match[] parameter provided",
+		"match[]=up&match[]=up{":                   "unexpected end of input",
+		"match[]=up&start=monday":                  `invalid parameter "start": invalid time value for 'start': cannot parse "monday" to a valid timestamp`,
+		"match[]=up&start=&end=9":                  "start is empty",
+		"match[]=up&from=1&to=9":                   `unknown parameter "from"`,
+		"match[]=up&dry_run=true":                  `unknown parameter "dry_run"`,
+		"match[]=up&start=1&start=9":               "given 2 times",
+		"match[]=up&start=9&end=8":                 "is after end",
+		"match[]=up&start=-600":                    "all history",
+		"match[]=up&start=20270131&end=2027-02-01": "all history",
+		"match[]=up&end=x":                         `invalid parameter "end"`,
 	} {
 		s.do(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series?"+query, "").refuses(t, http.StatusBadRequest, "bad_data", says)
 	}
+	s.do(t, http.MethodPost, "/api/v1/admin/tsdb/clean_tombstones?match[]=up", "").refuses(t, http.StatusBadRequest, "bad_data", "takes none")
 	a.expects(t)
 }
 
@@ -107,11 +115,10 @@ func TestAdminEndpointsSpeakForOneTenant(t *testing.T) {
 	of := func(tenant string) []string { return []string{"X-Scope-OrgID", tenant} }
 	for _, path := range []string{"/admin/tsdb/delete_series?match[]=up", "/admin/tsdb/clean_tombstones"} {
 		for _, prefix := range []string{promql.Prefix, promql.MimirPrefix} {
-			for _, tenant := range []string{"green", "nobody"} {
-				if r := s.do(t, http.MethodPost, prefix+path, "", of(tenant)...); r.code != http.StatusNoContent || r.body != "" {
-					t.Errorf("%s for %s is %d %q, want an empty 204", path, tenant, r.code, r.body)
-				}
+			if r := s.do(t, http.MethodPost, prefix+path, "", of("green")...); r.code != http.StatusNoContent || r.body != "" {
+				t.Errorf("%s is %d %q, want an empty 204", path, r.code, r.body)
 			}
+			s.do(t, http.MethodPost, prefix+path, "", of("nobody")...).refuses(t, http.StatusNotFound, "not_found", `tenant "nobody" does not exist`)
 			s.do(t, http.MethodPost, prefix+path, "").refuses(t, http.StatusUnauthorized, "bad_data", "X-Scope-OrgID is missing")
 		}
 	}

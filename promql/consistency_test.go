@@ -227,7 +227,7 @@ func TestADeletionOfATenantThatMayBeThereIsUnavailable(t *testing.T) {
 	for _, tc := range []struct {
 		warnings annotations.Annotations
 		want     int
-	}{{nil, http.StatusNoContent}, {annotations.New().Add(errors.New("map_unconfirmed")), http.StatusServiceUnavailable}} {
+	}{{nil, http.StatusNotFound}, {annotations.New().Add(errors.New("map_unconfirmed")), http.StatusServiceUnavailable}} {
 		s.tenants.warnings = tc.warnings
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL+promql.Prefix+"/admin/tsdb/delete_series?match[]=up", nil)
 		if err != nil {

@@ -3,6 +3,7 @@ package promql
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -50,10 +51,20 @@ func withOpenEnd(isOpen func(start, end string) bool, next http.HandlerFunc) htt
 	}
 }
 
-// checkEndIsClear rejects the end of a deletion that may mean all samples as well as none.
-func checkEndIsClear(r *http.Request) error {
-	if end := r.FormValue("end"); timetext.IsOpenEnd(r.FormValue("start"), end) {
+// checkRangeIsClear rejects the time range of a deletion that may mean all samples as well as few or none.
+func checkRangeIsClear(r *http.Request, s selection) error {
+	start, end := r.FormValue("start"), r.FormValue("end")
+	if timetext.IsOpenEnd(start, end) {
 		return invalidTime("end", fmt.Errorf("%q may be the far future in seconds, or a time in a smaller unit; give a date, or no end", end))
+	}
+	if s.mint > s.maxt {
+		return quorate.Errorf(quorate.Invalid, "start %s is after end %s", quorate.FormatTime(s.mint), quorate.FormatTime(s.maxt))
+	}
+	// As seconds, an age such as -600 and a date such as 20270131 are before 1973. Clients send 0 or 1 for no limit.
+	const early = 1e8
+	seconds, _ := strconv.ParseFloat(start, 64) // 0 for a date
+	if size := math.Abs(seconds); size > 1 && size < early && s.maxt > early*1000 {
+		return invalidTime("start", fmt.Errorf("%q is %s, so all history would be deleted; give a date such as 2026-12-21, or no start", start, quorate.FormatTime(s.mint)))
 	}
 	return nil
 }

@@ -36,7 +36,10 @@ type forkFlags struct {
 // settle prints the forks and the text plan. With --yes, it requests a path, and prints what done returns instead.
 func (f *forkFlags) settle(ctx context.Context, p process, path string, parameters url.Values, plan string, done func(admin.Forks) string) error {
 	request := f.post
-	if parameters.Set("point", f.Point); !f.Yes {
+	if f.Point != "" {
+		parameters.Set("point", f.Point)
+	}
+	if !f.Yes {
 		request, path, done = f.get, "archive/forks", func(admin.Forks) string { return plan }
 	}
 	data, err := request(ctx, p, path, parameters)
@@ -79,7 +82,11 @@ type ctlArchiveGiveUp struct{ forkFlags }
 func (c *ctlArchiveGiveUp) run(ctx context.Context, p process) error {
 	const plan = "Nothing was changed. Add --yes to give up the samples that only these points have.\n"
 	const done = "These points are given up. After the next complete point, they expire like any other.\n"
-	return c.settle(ctx, p, "archive/give-up", url.Values{"kept": {"true"}}, plan, func(admin.Forks) string { return done })
+	parameters := url.Values{}
+	if !c.Yes {
+		parameters.Set("kept", "true") // the plan lists what a give-up would take
+	}
+	return c.settle(ctx, p, "archive/give-up", parameters, plan, func(admin.Forks) string { return done })
 }
 
 // describeForks returns forks as a table.

@@ -26,7 +26,7 @@ func (c *ctlForwardersList) run(ctx context.Context, p process) error {
 // forwarderArgument names a forwarder.
 type forwarderArgument struct {
 	adminFlags
-	Tenant string `name:"tenant" placeholder:"NAME" help:"The tenant whose samples are sent (default: anonymous)."`
+	Tenant string `name:"tenant" nonempty:"remove" placeholder:"NAME" help:"The tenant whose samples are sent (default: anonymous)."`
 	Name   string `arg:"" placeholder:"NAME" help:"The forwarder's name."`
 }
 

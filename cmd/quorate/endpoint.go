@@ -18,8 +18,8 @@ type endpointFlags struct {
 	tlsFlags
 
 	URL          baseURL `name:"url" default:"http://127.0.0.1:9240" placeholder:"URL" help:"The server (default ${default}). A user and password in it are sent as basic authentication."`
-	Tenant       string  `name:"tenant" placeholder:"NAME" help:"The tenant (default: the one that the source names, or else the server's default)."`
-	TenantHeader string  `name:"tenant-header" default:"X-Scope-OrgID" placeholder:"HEADER" help:"The header for the tenant (default ${default})."`
+	Tenant       string  `name:"tenant" nonempty:"--replace" placeholder:"NAME" help:"The tenant (default: the one that the source names, or else the server's default)."`
+	TenantHeader string  `name:"tenant-header" nonempty:"--replace" default:"X-Scope-OrgID" placeholder:"HEADER" help:"The header for the tenant (default ${default})."`
 
 	// sourceClient is for servers other than --url. It trusts the same CAs, and has no client certificate.
 	sourceClient *http.Client

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/httpform"
 	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
@@ -214,6 +215,15 @@ func (a *configAPI) checkNotFromFile(c metasvc.SetRules) error {
 
 // remove removes a group, or all groups of a namespace.
 func (a *configAPI) remove(w http.ResponseWriter, r *http.Request) {
+	// Grafana passes on the parameters of its own API (withPath in its lotex_ruler.go). They repeat the path.
+	ofGrafana := []string{"subtype", "namespace"}
+	if r.PathValue("group") != "" {
+		ofGrafana = append(ofGrafana, "group")
+	}
+	if err := httpform.Check(r, ofGrafana...); err != nil {
+		refuse(w, err)
+		return
+	}
 	groups, err := a.groups(r)
 	if err != nil {
 		refuse(w, err)

@@ -121,3 +121,12 @@ func TestGrafanaGetsTheLabelsOfAGroupInItsRules(t *testing.T) {
 		t.Errorf("the list is\n%s", text)
 	}
 }
+
+func TestAParameterDoesNotNarrowADeletion(t *testing.T) {
+	m := storedGroups{texts: []metasvc.RuleText{{Name: "g", Text: "name: g"}}}
+	for _, path := range []string{"/n?group=g", "/n/g?dry_run=true"} {
+		if w := m.request(t, http.MethodDelete, path); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "unknown parameter") {
+			t.Errorf("%s: %d %s, want 400", path, w.Code, w.Body)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"github.com/prometheus/common/model"
@@ -78,7 +79,7 @@ func (a *forwarderAPI) list(r *http.Request) (any, error) {
 // setForwarder adds or changes a forwarder. Its configuration is the body, since it may have
 // secrets, and URLs are logged.
 func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
-	command, err := a.forwarderOf(r) // before the body, which can be read only once
+	command, err := a.forwarderOf(r.Context(), r.URL.Query()) // before the body, which can be read only once
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +112,7 @@ func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 }
 
 func (a *forwarderAPI) removeForwarder(r *http.Request) (any, error) {
-	command, err := a.forwarderOf(r)
+	command, err := a.forwarderOf(r.Context(), r.Form)
 	if err != nil {
 		return nil, err
 	}
@@ -121,19 +122,19 @@ func (a *forwarderAPI) removeForwarder(r *http.Request) (any, error) {
 	return nil, err
 }
 
-// forwarderOf returns a command with the tenant and the name that the request has.
-func (a *forwarderAPI) forwarderOf(r *http.Request) (command metasvc.SetForwarder, err error) {
-	name := cmp.Or(r.URL.Query().Get("tenant"), quorate.AnonymousTenant)
-	if err := a.client.ConfirmMap(r.Context()); err != nil { // another node may have set it
+// forwarderOf returns a command with the tenant and the name in some parameters.
+func (a *forwarderAPI) forwarderOf(ctx context.Context, parameters url.Values) (command metasvc.SetForwarder, err error) {
+	name := cmp.Or(parameters.Get("tenant"), quorate.AnonymousTenant)
+	if err := a.client.ConfirmMap(ctx); err != nil { // another node may have set it
 		return command, err
 	}
-	tenant, found, err := a.client.Tenant(r.Context(), name)
+	tenant, found, err := a.client.Tenant(ctx, name)
 	if err != nil {
 		return command, err
 	}
 	if !found {
 		return command, quorate.Errorf(quorate.NotFound, "tenant %q does not exist: create it first, or write a sample, or name another one (--tenant in ctl)", name)
 	}
-	command.Tenant, command.Name = tenant.ID, r.URL.Query().Get("name")
+	command.Tenant, command.Name = tenant.ID, parameters.Get("name")
 	return command, nil
 }

@@ -2,7 +2,9 @@ package admin
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,10 +12,30 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpform"
 	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
 )
+
+// only serves a request that has no parameters but the named ones; see httpform.Check.
+func only(serve func(*http.Request) (any, error), names ...string) func(*http.Request) (any, error) {
+	return func(r *http.Request) (any, error) {
+		if err := httpform.Check(r, names...); err != nil {
+			return nil, err
+		}
+		return serve(r)
+	}
+}
+
+// soleParameter returns the parameter of a request whose parameters exclude each other, or "" if it has none.
+func soleParameter(r *http.Request) (name string, _ error) {
+	names := slices.Sorted(maps.Keys(r.Form))
+	if len(names) > 1 {
+		return "", quorate.Errorf(quorate.Invalid, "give only one of the parameters %s", strings.Join(names, ", "))
+	}
+	return cmp.Or(names...), nil
+}
 
 // parseTimeout reads ?timeout=, the longest time that a request may wait. usual is the
 // default.

@@ -109,7 +109,6 @@ func (a *recoveryAPI) recoverSets(r *http.Request) (any, error) {
 
 // listOf returns the elements of a parameter that may be repeated and may have commas.
 func listOf(r *http.Request, name string) []string {
-	_ = r.ParseForm() // like FormValue, it uses what can be parsed
 	return strings.FieldsFunc(strings.Join(r.Form[name], ","), func(c rune) bool { return c == ',' })
 }
 

@@ -194,24 +194,10 @@ func (a *retentionAPI) addFindings(ctx context.Context, s *RetentionState, t met
 	return warnings
 }
 
-// parseRetentionEdit rejects unknown parameters: without a misspelt add, the rest would keep less.
 func parseRetentionEdit(r *http.Request) (e registry.RetentionEdit, _ error) {
-	if err := r.ParseForm(); err != nil {
-		return e, quorate.Errorf(quorate.Invalid, "%w", err)
-	}
-	for name, values := range r.Form {
-		switch name {
-		case "add", "remove":
-		case "tenant", "retention":
-			if len(values) > 1 || values[0] == "" {
-				return e, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, and must have one value", name, values)
-			}
-		case "replace", "undo":
-			if len(values) > 1 || values[0] != "true" {
-				return e, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, and must be true or absent", name, values)
-			}
-		default:
-			return e, quorate.Errorf(quorate.Invalid, "unknown parameter %q: use tenant, add, remove, replace, retention or undo", name)
+	for _, name := range []string{"replace", "undo"} {
+		if value := r.Form.Get(name); value != "" && value != "true" {
+			return e, quorate.Errorf(quorate.Invalid, "the parameter %s is %q, and must be true or absent", name, value)
 		}
 	}
 	return registry.RetentionEdit{

@@ -41,7 +41,7 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	ask("GET retention/preview?add=a:1d&add={x=''}:1w", http.StatusOK, `:1d is overruled`)
 	ask("POST retention?retention=5d&add=a:6m", http.StatusBadRequest, "not months")
 	ask("POST retention?retention=5d&filter=a:1y", http.StatusBadRequest, "unknown parameter")
-	ask("POST retention?add=a:1d&tenant=", http.StatusBadRequest, "one value")
+	ask("POST retention?add=a:1d&tenant=", http.StatusBadRequest, "is empty")
 	ask("POST retention?add=a:1d&tenant=nobody", http.StatusNotFound, "does not exist")
 	ask("GET retention", http.StatusOK, `"hidden":{"series":0,`)
 
@@ -49,7 +49,7 @@ func TestRetentionFiltersArePreviewedChangedAndUndone(t *testing.T) {
 	ask("POST retention?add=a:1y", http.StatusOK, `"already":true`)
 	ask("GET retention", http.StatusOK, `"hidden":{"series":1,"samples":2,`)
 	ask("GET retention/end-grace", http.StatusOK, `"hidden":{"anonymous":{"series":1,"samples":2,`)
-	ask("POST retention/end-grace?dry_run=true", http.StatusBadRequest, "give only")
+	ask("POST retention/end-grace?dry_run=true", http.StatusBadRequest, "unknown parameter")
 	ask("POST retention/end-grace?all_tenants=true&tenant=anonymous", http.StatusBadRequest, "give only")
 	ask("GET retention/preview?undo=true", http.StatusOK, `"restores":{"series":1,"samples":2,`)
 	ask("POST retention?undo=true", http.StatusOK, `"after":{"retention":"30d"`)

@@ -31,14 +31,14 @@ type graces struct {
 // gracesOf returns the graces that a request names. That of a policy comes with all tenants, and with the
 // anonymous tenant if that is alone.
 func (a *retentionAPI) gracesOf(r *http.Request) (g graces, _ error) {
-	name, value, err := onlyParameter(r, "tenant", "policy", "all_tenants")
+	name, err := soleParameter(r)
 	if err != nil {
 		return g, err
 	}
 	if err := a.client.ConfirmMap(r.Context()); err != nil {
 		return g, err
 	}
-	switch name {
+	switch value := r.FormValue(name); name {
 	case "all_tenants":
 		if value != "true" {
 			return g, quorate.Errorf(quorate.Invalid, "the parameter all_tenants is %q, and must be true or absent", value)

@@ -9,7 +9,8 @@ import (
 )
 
 // The comments of this file become docs/admin-api.md; internal/testing/apiref describes their form.
-// Each function below Register is a section of that page.
+// Each function below Register is a section of that page. A route that can delete, shorten, remove or
+// give up something is wrapped in only.
 
 // Register adds the endpoints to a listener's mux.
 func (a *API) Register(mux *http.ServeMux) {
@@ -75,7 +76,7 @@ func (a *API) nodeRoutes() endpoints {
 		// Begins to move all replicas off a node, and keeps it empty. It does not wait for the moves.
 		// Required: node
 		// Commands: nodes drain
-		"POST /api/v1/admin/nodes/drain": a.nodes.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining),
+		"POST /api/v1/admin/nodes/drain": only(a.nodes.changeNode((*metasvc.Client).DrainNode, metasvc.NodeDraining), "node"),
 
 		// Allows a drained node to have replicas again.
 		// Required: node
@@ -85,7 +86,7 @@ func (a *API) nodeRoutes() endpoints {
 		// Removes a node permanently. The answer is a 503 while the node still has replicas.
 		// Required: node
 		// Commands: nodes remove
-		"POST /api/v1/admin/nodes/remove": a.nodes.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved),
+		"POST /api/v1/admin/nodes/remove": only(a.nodes.changeNode((*metasvc.Client).RemoveNode, metasvc.NodeRemoved), "node"),
 
 		// Says whether everything stays available if a node stops. A no also has the status 200.
 		//   - node: the node (default: the one that is asked).
@@ -136,7 +137,7 @@ func (a *API) tenantRoutes() endpoints {
 		//   - policy: the policy for its samples (default `default`).
 		// Required: tenant
 		// Commands: tenants create
-		"POST /api/v1/admin/tenants/create": a.tenants.createTenant,
+		"POST /api/v1/admin/tenants/create": only(a.tenants.createTenant, "tenant", "policy"),
 
 		// Lists the [limits](limits.md) that are set for a tenant, or without `tenant` those that are set for all.
 		//   - tenant: the tenant.
@@ -148,19 +149,19 @@ func (a *API) tenantRoutes() endpoints {
 		//   - tenant: the tenant. Give either this or `all`.
 		//   - all: `true` changes the limits for all tenants.
 		// Commands: tenants limits
-		"POST /api/v1/admin/tenants/limits": a.tenants.setLimits,
+		"POST /api/v1/admin/tenants/limits": only(a.tenants.setLimits, "tenant", "all", "limit..."),
 
 		// Sets a [tenant's own retention](tenants.md#policies). `warnings` says how many days a shorter one deletes.
 		// A [doubtful](cluster.md#doubtful-retentions) one that is shorter gets a 400.
 		//   - retention (required): a duration below that of its policy, or `0s` for the policy's.
 		// Required: tenant
 		// Commands: tenants retention
-		"POST /api/v1/admin/tenants/retention": a.tenants.setRetention,
+		"POST /api/v1/admin/tenants/retention": only(a.tenants.setRetention, "tenant", "retention"),
 
 		// Places a tenant's later samples under another policy.
 		// Required: tenant, policy
 		// Commands: tenants move
-		"POST /api/v1/admin/tenants/move": a.tenants.moveTenant,
+		"POST /api/v1/admin/tenants/move": only(a.tenants.moveTenant, "tenant", "policy"),
 
 		// Renames a tenant. The old name still leads to it.
 		//   - to (required): the new name.
@@ -171,12 +172,12 @@ func (a *API) tenantRoutes() endpoints {
 		// Frees an earlier name of a tenant. Senders that still use it write to another tenant from then on.
 		//   - tenant (required): the earlier name.
 		// Commands: tenants unalias
-		"POST /api/v1/admin/tenants/unalias": a.tenants.dropAlias,
+		"POST /api/v1/admin/tenants/unalias": only(a.tenants.dropAlias, "tenant"),
 
 		// Deletes a tenant. It can be recovered for a week.
 		//   - tenant (required): its current name.
 		// Commands: tenants delete
-		"POST /api/v1/admin/tenants/delete": a.tenants.deleteTenant,
+		"POST /api/v1/admin/tenants/delete": only(a.tenants.deleteTenant, "tenant"),
 
 		// Recovers a deleted tenant.
 		// Required: tenant
@@ -216,7 +217,7 @@ func (a *API) tokenRoutes() endpoints {
 		// Revokes a stored token. A token of the tokens file gets a 400: remove it there.
 		// Required: name
 		// Commands: tokens revoke
-		"POST /api/v1/admin/tokens/revoke": a.tokens.revokeToken,
+		"POST /api/v1/admin/tokens/revoke": only(a.tokens.revokeToken, "name"),
 	}
 }
 
@@ -238,14 +239,14 @@ func (a *API) policyRoutes() endpoints {
 		//   - retention, replicas, shards, span, late_window, future_bound, local_for: as the [settings](config.md) `buckets.*`.
 		// Required: policy
 		// Commands: policies create
-		"POST /api/v1/admin/policies/create": a.policies.createPolicy,
+		"POST /api/v1/admin/policies/create": only(a.policies.createPolicy, "policy", "retention", "replicas", "shards", "span", "late_window", "future_bound", "local_for"),
 
 		// Changes the given values of a policy. `warnings` says how many days a shorter retention deletes.
 		// A [doubtful](cluster.md#doubtful-retentions) one that is shorter gets a 400.
 		//   - retention, replicas, shards, span, late_window, future_bound, local_for: as the [settings](config.md) `buckets.*`.
 		// Required: policy
 		// Commands: policies alter
-		"POST /api/v1/admin/policies/alter": a.policies.alterPolicy,
+		"POST /api/v1/admin/policies/alter": only(a.policies.alterPolicy, "policy", "retention", "replicas", "shards", "span", "late_window", "future_bound", "local_for"),
 
 		// Lets the days that retention has dropped take samples again, so that they can be imported.
 		//   - policy: its name (default `default`).
@@ -256,7 +257,6 @@ func (a *API) policyRoutes() endpoints {
 
 // Section: Retention
 // [retention.md](retention.md) explains filters, the grace and leftovers. Without `multi_tenancy.enabled`, `tenant` defaults to `anonymous`.
-// Except for `GET retention`, these routes reject unknown parameters.
 func (a *API) retentionRoutes() endpoints {
 	leftovers := leftoverAPI{a.retention.tenancy}
 	return endpoints{
@@ -273,42 +273,42 @@ func (a *API) retentionRoutes() endpoints {
 		//   - undo: `true` undoes the last change. It excludes the four above.
 		// Required: tenant
 		// Commands: retention add, retention remove, retention replace, retention undo
-		"POST /api/v1/admin/retention": a.retention.change,
+		"POST /api/v1/admin/retention": only(a.retention.change, "tenant", "add...", "remove...", "replace", "retention", "undo"),
 
 		// Counts what such a change would hide or show again.
 		//   - tenant, add, remove, replace, retention, undo: as for `POST retention`.
 		// Commands: retention add --dry-run
-		"GET /api/v1/admin/retention/preview": a.retention.servePreview,
+		"GET /api/v1/admin/retention/preview": only(a.retention.servePreview, "tenant", "add...", "remove...", "replace", "retention", "undo"),
 
 		// Confirms a shorter retention that a file has set, so that the status no longer reports it.
 		//   - tenant, policy, all_tenants: whose retention. Give one of them; `all_tenants=true` includes all policies.
 		// Commands: retention confirm
-		"POST /api/v1/admin/retention/confirm": a.retention.confirm,
+		"POST /api/v1/admin/retention/confirm": only(a.retention.confirm, "tenant", "policy", "all_tenants"),
 
 		// Ends a grace, so that the hidden series are deleted without waiting for a week. **No undo brings them back.**
 		//   - tenant, policy, all_tenants: as for `retention/confirm`.
 		// Commands: retention end-grace
-		"POST /api/v1/admin/retention/end-grace": a.retention.endGrace,
+		"POST /api/v1/admin/retention/end-grace": only(a.retention.endGrace, "tenant", "policy", "all_tenants"),
 
 		// Counts what the end of a grace would delete.
 		//   - tenant, policy, all_tenants: as for `retention/confirm`.
 		// Commands: retention end-grace --dry-run
-		"GET /api/v1/admin/retention/end-grace": a.retention.previewGraceEnd,
+		"GET /api/v1/admin/retention/end-grace": only(a.retention.previewGraceEnd, "tenant", "policy", "all_tenants"),
 
 		// Lists the settings that have left the tenants file and are still in force.
 		//   - tenant, policy: only the settings of one tenant, or of one policy.
 		// Commands: leftovers list
-		"GET /api/v1/admin/leftovers": leftovers.serve(func(context.Context, registry.Whose) error { return nil }),
+		"GET /api/v1/admin/leftovers": only(leftovers.serve(func(context.Context, registry.Whose) error { return nil }), "tenant", "policy"),
 
 		// Keeps those settings, as if `ctl` had set them.
 		//   - tenant, policy: as for `leftovers`.
 		// Commands: leftovers keep
-		"POST /api/v1/admin/leftovers/keep": leftovers.serve(leftovers.tenancy.KeepLeftovers),
+		"POST /api/v1/admin/leftovers/keep": only(leftovers.serve(leftovers.tenancy.KeepLeftovers), "tenant", "policy"),
 
 		// Removes those settings. A policy gets back its earlier value.
 		//   - tenant, policy: as for `leftovers`.
 		// Commands: leftovers remove
-		"POST /api/v1/admin/leftovers/remove": leftovers.serve(leftovers.tenancy.RemoveLeftovers),
+		"POST /api/v1/admin/leftovers/remove": only(leftovers.serve(leftovers.tenancy.RemoveLeftovers), "tenant", "policy"),
 	}
 }
 
@@ -356,14 +356,13 @@ func (a *API) queryRoutes() endpoints {
 
 // Section: Forwarders
 // A [forwarder](follow.md#forwarders) sends a tenant's samples to another remote-write endpoint.
-// These routes read their parameters only from the URL.
 func (a *API) forwarderRoutes() endpoints {
 	return endpoints{
 		// Lists the forwarders.
 		// Commands: forwarders list
 		"GET /api/v1/admin/forwarders": a.forwarders.list,
 
-		// Adds or changes a forwarder. The body is its [YAML file](follow.md#forwarders).
+		// Adds or changes a forwarder. The body is its [YAML file](follow.md#forwarders), so the parameters go into the URL.
 		//   - tenant: its tenant (default `anonymous`).
 		//   - from: where it begins: `now`, `start` or a position (default: its current position, or else `now`).
 		// Required: name
@@ -374,7 +373,7 @@ func (a *API) forwarderRoutes() endpoints {
 		//   - tenant: its tenant (default `anonymous`).
 		// Required: name
 		// Commands: forwarders remove
-		"POST /api/v1/admin/forwarders/remove": a.forwarders.removeForwarder,
+		"POST /api/v1/admin/forwarders/remove": only(a.forwarders.removeForwarder, "tenant", "name"),
 	}
 }
 
@@ -390,7 +389,7 @@ func (a *API) archiveRoutes() endpoints {
 		//   - all: `true` reads every byte of all points and backups (default: the newest GiB).
 		//   - accept_loss: `true` gives up what stays lost.
 		// Commands: archive check
-		"POST /api/v1/admin/archive/check": a.archive.checkArchive,
+		"POST /api/v1/admin/archive/check": only(a.archive.checkArchive, "all", "accept_loss"),
 
 		// Lists the [forks](backup.md#forks): points with writes that the cluster may lack.
 		//   - point: only the fork with this ID.
@@ -403,17 +402,17 @@ func (a *API) archiveRoutes() endpoints {
 		//   - accept_loss: `true` gives up what cannot be taken back.
 		//   - timeout: the longest wait (default `9m`).
 		// Commands: archive take-back --yes
-		"POST /api/v1/admin/archive/take-back": a.archive.takeForksBack,
+		"POST /api/v1/admin/archive/take-back": only(a.archive.takeForksBack, "point", "accept_loss", "timeout"),
 
 		// Gives up the samples of all forks that are not being taken back.
 		//   - point: only the fork with this ID.
 		// Commands: archive give-up --yes
-		"POST /api/v1/admin/archive/give-up": a.archive.giveForksUp,
+		"POST /api/v1/admin/archive/give-up": only(a.archive.giveForksUp, "point"),
 
 		// Forgets the archive, after `archive.url` was changed or removed. It deletes no object.
 		//   - accept_loss: `true` also gives up the forks.
 		// Commands: archive reset
-		"POST /api/v1/admin/archive/reset": a.archive.resetArchive,
+		"POST /api/v1/admin/archive/reset": only(a.archive.resetArchive, "accept_loss"),
 
 		// Lists the backups, the oldest first.
 		// Commands: backups list
@@ -429,11 +428,11 @@ func (a *API) archiveRoutes() endpoints {
 		// Removes a backup.
 		// Required: name
 		// Commands: backups remove
-		"POST /api/v1/admin/backups/remove": a.archive.removeBackup,
+		"POST /api/v1/admin/backups/remove": only(a.archive.removeBackup, "name"),
 
 		// Ends the hold of a [restored cluster](backup.md#restore-a-cluster).
 		// Commands: restore finish
-		"POST /api/v1/admin/restore/finish": a.archive.finishRestore,
+		"POST /api/v1/admin/restore/finish": only(a.archive.finishRestore),
 	}
 }
 
@@ -506,7 +505,7 @@ func (a *API) setRoutes() endpoints {
 		//   - remove: the number of a replica.
 		// Required: set
 		// Commands: sets add, sets remove, sets move
-		"POST /api/v1/admin/sets/members": a.membership.members,
+		"POST /api/v1/admin/sets/members": only(a.membership.members, "set", "add", "remove"),
 
 		// [Rebuilds a replica](ctl.md#repair) of a set from the others, and waits for that.
 		//   - replica: the replica (default: one that is broken or unreachable, or an additional one if the set has too few).
@@ -514,7 +513,7 @@ func (a *API) setRoutes() endpoints {
 		//   - timeout: the longest wait (default `10m`).
 		// Required: set
 		// Commands: sets repair
-		"POST /api/v1/admin/sets/repair": a.membership.repair,
+		"POST /api/v1/admin/sets/repair": only(a.membership.repair, "set", "replica", "node", "timeout"),
 	}
 }
 
@@ -529,17 +528,17 @@ func (a *API) recoveryRoutes() endpoints {
 		//   - accept_loss, without_archive: `true` in either one accepts the plan's `avoidable_loss`.
 		//   - timeout: the longest wait (default `9m`).
 		// Commands: recover --yes
-		"POST /api/v1/admin/recover": a.recovery.recoverSets,
+		"POST /api/v1/admin/recover": only(a.recovery.recoverSets, "lost...", "set...", "accept_loss", "without_archive", "timeout"),
 
 		// Returns the plan of that recovery, and changes nothing.
 		//   - lost, set, accept_loss, without_archive, timeout: as for `POST recover`.
 		// Commands: recover
-		"GET /api/v1/admin/recover": a.recovery.recoverSets,
+		"GET /api/v1/admin/recover": only(a.recovery.recoverSets, "lost...", "set...", "accept_loss", "without_archive", "timeout"),
 
 		// Gives up the samples that a node has and does not serve. It does not check that they were imported.
 		// Required: node
 		// Commands: salvage discard
-		"POST /api/v1/admin/salvage/discard": a.sets.discardUnserved,
+		"POST /api/v1/admin/salvage/discard": only(a.sets.discardUnserved, "node"),
 	}
 }
 

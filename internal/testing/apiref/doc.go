@@ -21,5 +21,5 @@
 // methods and path, such as "POST, PUT /-/reload". It needs the lines Section and Answer.
 //
 // It is an error if a route has no description, or if its handler reads a parameter by a constant
-// name that the comment lacks.
+// name that the comment lacks. The names in a handler only(serve, names...) must be those of the comment.
 package apiref

@@ -134,8 +134,31 @@ func (r *route) readHandler(code *handlers, handler ast.Expr) (err error) {
 			return fmt.Errorf("the handler of %s reads the parameter %s, which its comment lacks", r.path, name)
 		}
 	}
+	if call, ok := handler.(*ast.CallExpr); ok && types.ExprString(call.Fun) == "only" {
+		if err := r.checkAccepted(code.constants(call.Args...)); err != nil {
+			return err
+		}
+	}
 	if r.answer == "" {
 		r.data, err = code.answers(handler)
 	}
 	return err
+}
+
+// checkAccepted checks that a route which rejects unknown parameters accepts exactly the described ones.
+func (r *route) checkAccepted(accepted []string) error {
+	var described []string
+	for _, p := range r.parameters {
+		described = append(described, p.names...)
+	}
+	for i, name := range accepted {
+		accepted[i] = strings.TrimSuffix(name, "...")
+	}
+	slices.Sort(described)
+	slices.Sort(accepted)
+	if !slices.Equal(accepted, described) {
+		return fmt.Errorf("%s accepts the parameters %v, but its comment has %v", r.path, accepted, described)
+	}
+	r.text += "\nIt [rejects](api.md#requests-that-delete) unknown and empty parameters."
+	return nil
 }
