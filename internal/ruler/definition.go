@@ -43,7 +43,7 @@ func (r *Ruler) unevaluated(g *metasvc.RuleGroup, health rules.RuleHealth, why e
 	if err != nil {
 		health, why = rules.HealthBad, notEvaluated(err)
 	}
-	manager := rules.NewManager(&rules.ManagerOptions{GroupLoader: &d, Metrics: r.unread})
+	manager := rules.NewManager(&rules.ManagerOptions{GroupLoader: &d, Metrics: r.unread, DefaultRuleQueryOffset: usualOffset})
 	groups, _ := manager.LoadGroups(defaultInterval, labels.EmptyLabels(), "", nil, false, g.Namespace) // define has checked the expressions
 	for _, group := range groups {
 		setHealth(group, health, why)

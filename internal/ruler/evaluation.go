@@ -29,14 +29,19 @@ const (
 	resendDelay = time.Minute
 )
 
+func usualOffset() time.Duration { return defaultOffset }
+
 // evaluation evaluates one rule group. Each group has a rule manager of its own: when a
-// manager drops a group, it ends the group's series, which go on if another node has it.
+// manager drops a group, it ends the group's series, which go on if another node has it (see removal).
 type evaluation struct {
 	ruler   *Ruler
 	tenant  quorate.TenantID
 	manager *rules.Manager
 	cancel  context.CancelFunc
 	logger  *slog.Logger
+	// end ends removed rules in the background, after at least a grace. It outlasts the evaluation.
+	end   func(removed removal, grace time.Duration)
+	edits edits
 	// record is the group as the map has it.
 	record atomic.Pointer[metasvc.RuleGroup]
 	// failure is nil while the group is healthy.
@@ -70,9 +75,11 @@ type evaluation struct {
 func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 	e := &evaluation{ruler: r, tenant: g.Tenant, logger: r.config.Logger.With("tenant_id", uint64(g.Tenant), "namespace", g.Namespace, "group", g.Name)}
 	e.unended = make(map[*rules.AlertingRule][]labels.Labels)
-	ctx, e.cancel = context.WithCancel(ctx)
+	e.end = func(removed removal, grace time.Duration) { r.background.Go(func() { r.end(ctx, removed, grace) }) }
+	evaluating, cancel := context.WithCancel(ctx)
+	e.cancel = cancel
 	e.manager = rules.NewManager(&rules.ManagerOptions{
-		Context:                ctx,
+		Context:                evaluating,
 		ExternalURL:            r.externalURL(),
 		QueryFunc:              e.query,
 		NotifyFunc:             e.notify,
@@ -81,7 +88,7 @@ func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 		Logger:                 e.logger,
 		GroupLoader:            &e.definition,
 		ResendDelay:            resendDelay,
-		DefaultRuleQueryOffset: func() time.Duration { return defaultOffset },
+		DefaultRuleQueryOffset: usualOffset,
 		Parser:                 ruleParser(),
 		Metrics:                r.unread,
 
@@ -119,6 +126,11 @@ func (e *evaluation) update() {
 	before := e.manager.RuleGroups()
 	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, e.ruler.config.Notify.ExternalLabels, e.ruler.externalURL().String(), evaluate)
 	groups := e.manager.RuleGroups()
+	if len(before) > 0 {
+		if removed := removedBy(before[0], groups[0]); len(removed) > 0 {
+			e.edits.add(removalOf(e.tenant, before[0], removed))
+		}
+	}
 	if err := cmp.Or(invalid, failed); err != nil {
 		e.logger.Error("rule group cannot be evaluated", "err", err)
 		for _, group := range groups {
@@ -129,10 +141,20 @@ func (e *evaluation) update() {
 	}
 }
 
-// stop waits until the last evaluation has ended.
-func (e *evaluation) stop() {
+// stop waits until the last evaluation has ended. It ends the rules that edits have removed, and all rules of a removed group.
+func (e *evaluation) stop(removed bool) {
 	e.cancel()
+	e.updating.Lock()
+	defer e.updating.Unlock()
 	e.manager.Stop()
+	for _, r := range e.edits.take(func(removal) bool { return true }) {
+		e.end(r, graceOf(r.group))
+	}
+	if removed {
+		for _, g := range e.manager.RuleGroups() {
+			e.end(removalOf(e.tenant, g, g.Rules()), graceOf(g))
+		}
+	}
 }
 
 // mine reports whether this node still has to evaluate the group.
@@ -191,6 +213,7 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	e.note(e.run(ctx, due, at))
 	e.ruler.metrics.missed.Add(float64(e.progress.complete(g, at)))
 	e.recorded.Store(e.progress.next(at.Add(g.Interval())).UnixNano())
+	e.endEdited(at)
 }
 
 // evaluateIndependent evaluates the alerting rules that need not wait for missed evaluations. The others

@@ -164,13 +164,18 @@ func lastOfRule(ctx context.Context, g *rules.Group, rule rules.Rule, from, to t
 // lastSample returns the time of a series' last sample, and whether it has one that is no stale marker.
 func lastSample(it chunkenc.Iterator) (t int64, active bool) {
 	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
-		t, active = it.AtT(), true
-		if kind == chunkenc.ValFloat {
-			_, v := it.At()
-			active = !value.IsStaleNaN(v)
-		}
+		t, active = it.AtT(), !isStale(it, kind)
 	}
 	return t, active
+}
+
+// isStale reports whether an iterator is at a stale marker. Rules write them as floats.
+func isStale(it chunkenc.Iterator, kind chunkenc.ValueType) bool {
+	if kind != chunkenc.ValFloat {
+		return false
+	}
+	_, v := it.At()
+	return value.IsStaleNaN(v)
 }
 
 // selection is the rules.RuleConcurrencyController by which a manager evaluates only evaluation.left,

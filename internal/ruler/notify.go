@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/quorate/quorate/internal/ruler/notify"
+	"github.com/quorate/quorate/metasvc"
 )
 
 // minValidity is how long an Alertmanager keeps a firing alert at least, if it hears no more of it.
@@ -31,10 +32,14 @@ func (e *evaluation) send(ctx context.Context, rule rules.Rule, alerts []*rules.
 		return
 	}
 	tenant, _, err := e.ruler.config.Metadata.TenantByID(ctx, e.tenant)
-	if err != nil {
-		return
+	if err == nil {
+		e.ruler.deliver(tenant, rule, alerts)
 	}
-	to := e.ruler.config.linksOf(tenant.Name)
+}
+
+// deliver hands alerts of a tenant's rule to the notifier.
+func (r *Ruler) deliver(tenant metasvc.Tenant, rule rules.Rule, alerts []*rules.Alert) {
+	to := r.config.linksOf(tenant.Name)
 	source := to.source(rule.Query().String())
 	var minEnd time.Time
 	if readsSeries(rule) {
@@ -50,5 +55,5 @@ func (e *evaluation) send(ctx context.Context, rule rules.Rule, alerts []*rules.
 			list[i].EndsAt = minEnd
 		}
 	}
-	e.ruler.send(e.tenant, tenant.Name, list)
+	r.send(tenant.ID, tenant.Name, list)
 }

@@ -12,20 +12,20 @@ import (
 
 // AppenderV2 returns a batch for the results of the rule that has just been evaluated.
 func (e *evaluation) AppenderV2(ctx context.Context) storage.AppenderV2 {
-	return outcome{AppenderV2: &results{ctx: ctx, of: e}, of: e}
+	return outcome{results: &results{ctx: ctx, of: e}}
 }
 
 // outcome completes the results of one rule, and judges the answer of the storage.
-type outcome struct {
-	storage.AppenderV2
-	of *evaluation
-}
+type outcome struct{ *results }
 
 // Commit writes the results. If the storage rejects some, it has stored the others. Then the rule
 // is unhealthy, but Commit succeeds: after an error, the manager forgets which series the rule has
 // written, and never ends them.
 func (o outcome) Commit() error {
 	rule := o.of.current()
+	if rule == nil && o.onlyMarkers() {
+		return o.Rollback() // after the last rule, the manager ends those that an edit has removed; a removal does that
+	}
 	err := o.commit(rule)
 	if !isPartial(err) {
 		return err
@@ -41,7 +41,7 @@ func (o outcome) commit(rule rules.Rule) error {
 	e := o.of
 	alerting, ok := rule.(*rules.AlertingRule)
 	if !ok {
-		return o.AppenderV2.Commit()
+		return o.results.Commit()
 	}
 	samples, kept := ownSamples(alerting, e.unended[alerting], e.at.Add(-e.group.QueryOffset()))
 	for _, s := range samples {
@@ -49,7 +49,7 @@ func (o outcome) commit(rule rules.Rule) error {
 			return err
 		}
 	}
-	err := o.AppenderV2.Commit()
+	err := o.results.Commit()
 	if err == nil || isPartial(err) {
 		e.unended[alerting] = kept
 	}

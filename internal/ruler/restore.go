@@ -99,13 +99,7 @@ func readAlerts(ctx context.Context, g *rules.Group, rule *rules.AlertingRule, a
 // eachActive visits the series of a metric that can be of a rule and have not ended. The samples
 // are not empty, and valid during the call.
 func eachActive(ctx context.Context, q storage.Querier, rule *rules.AlertingRule, metric string, visit func(labels.Labels, []upstream.FPoint)) error {
-	var matchers []*labels.Matcher
-	seriesOf(rule, labels.EmptyLabels(), metric).Range(func(l labels.Label) {
-		if !isTemplate(l.Value) {
-			matchers = append(matchers, labels.MustNewMatcher(labels.MatchEqual, l.Name, l.Value))
-		}
-	})
-	set := q.Select(ctx, false, nil, matchers...)
+	set := q.Select(ctx, false, nil, constantMatchers(seriesOf(rule, labels.EmptyLabels(), metric))...)
 	var it chunkenc.Iterator
 	var samples []upstream.FPoint
 	for set.Next() {
@@ -122,6 +116,16 @@ func eachActive(ctx context.Context, q storage.Querier, rule *rules.AlertingRule
 		}
 	}
 	return set.Err()
+}
+
+// constantMatchers returns a matcher for each label that is no template.
+func constantMatchers(of labels.Labels) (matchers []*labels.Matcher) {
+	of.Range(func(l labels.Label) {
+		if !isTemplate(l.Value) {
+			matchers = append(matchers, labels.MustNewMatcher(labels.MatchEqual, l.Name, l.Value))
+		}
+	})
+	return matchers
 }
 
 func isTemplate(text string) bool { return strings.Contains(text, "{{") }

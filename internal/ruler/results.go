@@ -2,9 +2,11 @@ package ruler
 
 import (
 	"context"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/storage"
 
@@ -29,6 +31,13 @@ func (r *results) Append(_ storage.SeriesRef, l labels.Labels, _, t int64, v flo
 	}
 	r.samples.Timeseries = append(r.samples.Timeseries, series)
 	return 0, nil
+}
+
+// onlyMarkers reports whether all samples are stale markers.
+func (r *results) onlyMarkers() bool {
+	return !slices.ContainsFunc(r.samples.Timeseries, func(s prompb.TimeSeries) bool {
+		return len(s.Samples) == 0 || !value.IsStaleNaN(s.Samples[0].Value)
+	})
 }
 
 // Commit writes the samples. They are durable when it returns nil. After an error of kind

@@ -74,13 +74,17 @@ type Ruler struct {
 	notifier *notify.Notifier
 	send     func(tenant quorate.TenantID, name string, alerts []*notifier.Alert) // by the notifier
 	outputs  outputs
+	// ending lets one removal at a time read its series, since a whole directory may go at once.
+	ending sync.Mutex
 
 	mu sync.Mutex
+	// known are the groups of all nodes.
+	known []*metasvc.RuleGroup
 	// running are the groups that this node evaluates.
 	running map[metasvc.RuleGroupID]*evaluation
 	// unassigned are the groups that have no node.
 	unassigned map[metasvc.RuleGroupID]Failure
-	// background has the rule managers, and the evaluations that are being stopped.
+	// background has the rule managers, the evaluations that are being stopped, and the removals.
 	background sync.WaitGroup
 }
 
@@ -114,26 +118,37 @@ func (r *Ruler) Run(ctx context.Context) {
 		}
 		seen = m
 	}
-	r.follow(ctx, nil)
-	r.background.Wait()
+	r.stop()
 	r.notifier.Close()
 }
 
-// follow starts, changes and stops evaluations, so that those of this node's groups run.
+// stop stops all evaluations, and leaves their series and alerts to the next node. The context of follow must have ended.
+func (r *Ruler) stop() {
+	r.mu.Lock()
+	for id, e := range r.running {
+		delete(r.running, id)
+		r.background.Go(func() { e.stop(false) })
+	}
+	r.mu.Unlock()
+	r.background.Wait()
+}
+
+// follow starts, changes and stops evaluations, so that those of this node's groups run. It ends removed groups.
 func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 	r.outputs.trim(len(groups))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	mine, tenants := make(map[metasvc.RuleGroupID]bool), make(map[quorate.TenantID]bool)
+	nodes, tenants := make(map[metasvc.RuleGroupID]quorate.NodeID), make(map[quorate.TenantID]bool)
 	unassigned := make(map[metasvc.RuleGroupID]Failure)
 	for _, g := range groups {
+		nodes[g.ID] = g.Node
 		if g.Node == (quorate.NodeID{}) {
 			unassigned[g.ID] = Failure{Tenant: g.Tenant, Why: errNoNode.Error(), Since: cmp.Or(r.unassigned[g.ID].Since, time.Now())}
 		}
 		if g.Node != r.config.Self {
 			continue
 		}
-		mine[g.ID], tenants[g.Tenant] = true, true
+		tenants[g.Tenant] = true
 		e := r.running[g.ID]
 		if e == nil {
 			e = r.begin(ctx, g)
@@ -141,13 +156,17 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 		}
 		e.change(g)
 	}
-	for id, e := range r.running {
-		if !mine[id] {
-			delete(r.running, id)
-			r.background.Go(e.stop)
+	for _, g := range r.known {
+		node, exists := nodes[g.ID]
+		switch e := r.running[g.ID]; {
+		case e != nil && node != r.config.Self:
+			delete(r.running, g.ID)
+			r.background.Go(func() { e.stop(!exists) })
+		case !exists:
+			r.background.Go(func() { r.endAsDeputy(ctx, g) })
 		}
 	}
-	r.unassigned = unassigned
+	r.known, r.unassigned = groups, unassigned
 	r.notifier.Keep(tenants)
 }
 

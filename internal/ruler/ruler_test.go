@@ -201,12 +201,11 @@ func (w *world) outage() (began, ended time.Time) {
 	return w.down, w.up
 }
 
-func (w *world) start(t *testing.T, m oneMap) (stop func()) {
+func (w *world) newRuler(t *testing.T, self quorate.NodeID, m Metadata) *Ruler {
 	t.Helper()
-	group := m.group
 	r, err := New(Config{
-		Self: group.Node, Metadata: m, Logger: slog.New(slog.DiscardHandler), Write: w.write,
-		Peers: port{w, group.Node}, Pending: w.expected, Outage: w.outage,
+		Self: self, Metadata: m, Logger: slog.New(slog.DiscardHandler), Write: w.write,
+		Peers: port{w, self}, Pending: w.expected, Outage: w.outage,
 		Query: func(_ context.Context, _, expression string, at time.Time) (upstream.Vector, error) {
 			if w.query == nil {
 				return found(at, "a"), nil
@@ -219,10 +218,17 @@ func (w *world) start(t *testing.T, m oneMap) (stop func()) {
 		t.Fatal(err)
 	}
 	r.send, w.last = w.notify, r
-	r.follow(t.Context(), []*metasvc.RuleGroup{group})
+	return r
+}
+
+func (w *world) start(t *testing.T, m oneMap) (stop func()) {
+	t.Helper()
+	r := w.newRuler(t, m.group.Node, m)
+	ctx, cancel := context.WithCancel(t.Context())
+	r.follow(ctx, []*metasvc.RuleGroup{m.group})
 	return func() {
-		r.follow(t.Context(), nil)
-		r.background.Wait()
+		cancel()
+		r.stop()
 	}
 }
 

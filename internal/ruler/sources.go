@@ -39,7 +39,7 @@ func (e *evaluation) sources() (list []*source) {
 		if g.Tenant != e.tenant || g.ID == e.record.Load().ID {
 			continue
 		}
-		if metrics := e.ruler.outputs.of(g); selectsAny(selectors, metrics) {
+		if metrics := e.ruler.outputs.of(g).awaited; selectsAny(selectors, metrics) {
 			list = append(list, &source{id: g.ID, metrics: metrics})
 		}
 	}
@@ -110,33 +110,38 @@ func (r *Ruler) recorded(id metasvc.RuleGroupID) int64 {
 	return 0
 }
 
-// outputs caches the metrics that groups record. Otherwise each group would parse all others after an outage.
+// outputs caches what groups write. Otherwise each group would parse all others after an outage or a removal.
 type outputs struct {
 	mu     sync.Mutex
-	byText map[string][]string
+	byText map[string]output
 }
 
-// of returns the metrics of a group that others wait for.
-func (o *outputs) of(g *metasvc.RuleGroup) []string {
+type output struct {
+	// names are those of all rules, and awaited the metrics that other groups wait for.
+	names, awaited []string
+}
+
+// of returns what a group writes.
+func (o *outputs) of(g *metasvc.RuleGroup) output {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	metrics, known := o.byText[g.Text]
+	out, known := o.byText[g.Text]
 	if known {
-		return metrics
+		return out
 	}
-	group, err := parseGroup(g.Text)
-	if err == nil && cmp.Or(time.Duration(group.Interval), defaultInterval) <= maxSourceInterval {
+	if group, err := parseGroup(g.Text); err == nil {
 		for _, rule := range group.Rules {
-			if rule.Record != "" {
-				metrics = append(metrics, rule.Record)
+			out.names = append(out.names, cmp.Or(rule.Record, rule.Alert))
+			if rule.Record != "" && cmp.Or(time.Duration(group.Interval), defaultInterval) <= maxSourceInterval {
+				out.awaited = append(out.awaited, rule.Record)
 			}
 		}
 	}
 	if o.byText == nil {
-		o.byText = make(map[string][]string)
+		o.byText = make(map[string]output)
 	}
-	o.byText[g.Text] = metrics
-	return metrics
+	o.byText[g.Text] = out
+	return out
 }
 
 // trim empties the cache if it has more than the cluster's number of groups, and so some that are gone.
