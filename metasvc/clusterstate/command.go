@@ -87,6 +87,7 @@ const (
 	typeEndPolicyGrace     CommandType = 78
 	typeConfirmRetention   CommandType = 79
 	typeNoteFileSettings   CommandType = 80
+	typeBeginInstances     CommandType = 81
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

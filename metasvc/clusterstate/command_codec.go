@@ -96,6 +96,7 @@ var commandForms = [...]commandForm{
 	typeEndPolicyGrace:     {"end_policy_grace", structcodec.For[EndPolicyGrace]()},
 	typeConfirmRetention:   {"confirm_retention", structcodec.For[ConfirmRetention]()},
 	typeNoteFileSettings:   {"note_file_settings", structcodec.For[NoteFileSettings]()},
+	typeBeginInstances:     {"begin_instances", structcodec.For[BeginInstances]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -117,6 +118,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= typeBeginInstances:
+		return instancesFormat
 	case t >= typeBeginGraces:
 		return GraceFormat
 	case t >= typeSetRetention:

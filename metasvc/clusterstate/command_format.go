@@ -36,6 +36,9 @@ func (c ActivateFormat) apply(s *State, term uint64) any {
 	if c.Format > s.Format() {
 		changed := *s.Cluster
 		changed.Format = c.Format
+		if c.Format >= instancesFormat {
+			changed.InstancesFrom = s.Cluster.instancesFrom()
+		}
 		s.putCluster(&changed)
 	}
 	return FormatResult{Index: s.Index, Format: s.Format()}

@@ -43,6 +43,9 @@ type Cluster struct {
 	History History `since:"11"`
 	// FromFile are the Overrides that came from the tenants file.
 	FromFile []FileSetting `since:"17"`
+	// InstancesFrom is the time (ms) since which OTLP resources without an instance id get the label instance.
+	// Read it with Map.InstancesFrom.
+	InstancesFrom int64 `since:"21"`
 }
 
 // Replica returns the replica of the metadata group on a node. It is a voter or the
@@ -194,6 +197,8 @@ type Tenant struct {
 	GraceEnded int64 `since:"16"`
 	// FromFile are the settings that came from the tenants file.
 	FromFile []FileSetting `since:"17"`
+	// EarlyDeltas means that the tenant had deltas before Cluster.InstancesFrom.
+	EarlyDeltas bool `since:"21"`
 }
 
 // Names yields the tenant's name and its aliases.

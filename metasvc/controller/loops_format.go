@@ -17,6 +17,9 @@ func planFormat(cfg Config, v view) (actions []Action) {
 		why := fmt.Sprintf("activate format %d: all nodes support it", newest)
 		return []Action{action(LoopFormat, why, clusterstate.ActivateFormat{Format: newest, Term: v.term})}
 	}
+	if v.state.MayBeginInstances() {
+		return []Action{action(LoopFormat, "derive the instances of OTLP resources: all nodes do", clusterstate.BeginInstances{Now: v.now.UnixMilli()})}
+	}
 	if v.state.Format() < clusterstate.TypeRecordFormats.Since() {
 		return nil
 	}

@@ -101,6 +101,7 @@ func EveryCommand() []clusterstate.Command {
 		clusterstate.EndGrace{Tenant: 1, Term: 2, Now: 3}, clusterstate.RedateChanges{Term: 1, Now: 2},
 		clusterstate.BeginGraces{Term: 1, Now: 2}, clusterstate.EndPolicyGrace{Policy: 1, Retention: time.Hour}, clusterstate.ConfirmRetention{Tenant: 1},
 		clusterstate.NoteFileSettings{Changes: []clusterstate.FileSettings{{Tenant: 1, Settings: []clusterstate.FileSetting{{Left: true}}}}, Term: 2, Now: 3},
+		clusterstate.BeginInstances{Now: 2},
 	}
 }
 

@@ -1,0 +1,32 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+func TestANewClusterHasAlwaysDerivedInstances(t *testing.T) {
+	w := newFormatWard(t, quorate.NewestFormat)
+	w.settle(planFormats)
+	require.Equal(t, quorate.NewestFormat, w.state().Format())
+	require.Zero(t, w.state().Cluster.InstancesFrom)
+}
+
+func TestAnUpgradedClusterBeginsInstancesOnceAfterItsLastNode(t *testing.T) {
+	w := newFormatWard(t, 18, 17)
+	w.settle(planFormats)
+	w.Must(t, clusterstate.CreateTenant{Name: "deltas", Policy: 1}, clusterstate.CreateTenant{Name: "counters", Policy: 1})
+	w.Must(t, clusterstate.NoteDeltas{Tenant: w.state().TenantByName["deltas"].ID})
+	require.False(t, w.state().MayBeginInstances())
+
+	w.support("n2", 18)
+	w.settle(planFormats)
+	require.Equal(t, w.view().now.UnixMilli(), w.state().Cluster.InstancesFrom)
+	require.True(t, w.state().TenantByName["deltas"].EarlyDeltas)
+	require.False(t, w.state().TenantByName["counters"].EarlyDeltas)
+	require.False(t, w.state().MayBeginInstances())
+}
