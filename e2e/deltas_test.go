@@ -14,18 +14,16 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// allowDeltas sets the limit for deltas, and waits until the cluster has their format. It returns the time of
-// the last of the deltas that it writes for that: jobs has grown by 13 then.
-func allowDeltas(t *testing.T, s *server) time.Time {
+// writeDeltas writes some deltas, and returns the time of the last: jobs has grown by 13 then.
+func writeDeltas(t *testing.T, s *server) time.Time {
 	t.Helper()
 	now := time.Now().Truncate(time.Second)
 	ago := func(seconds int64) int64 { return now.UnixMilli() - 1000*seconds }
 	line := fmt.Sprintf(`{"metric":{"__name__":"jobs"},"values":[3,3,7],"timestamps":[%d,%d,%d],"start_timestamps":[%d,%d,%d],"deltas":true}`,
 		ago(40), ago(30), ago(0), ago(50), ago(40), ago(10))
 	testwait.Until(t, "deltas to be stored", every(time.Second/2, func() error {
-		set := runTool(t, s.dir, s.binary, "ctl", "tenants", "limits", "--all", "use_start_timestamps=true", "--url="+s.admin)
 		if status, text := postText(t, s.url("/api/v1/import"), line); status != http.StatusNoContent {
-			return fmt.Errorf("%d %s, after %+v", status, text, set)
+			return fmt.Errorf("%d %s", status, text)
 		}
 		return nil
 	}))
@@ -35,7 +33,7 @@ func allowDeltas(t *testing.T, s *server) time.Time {
 func TestPrometheusCountsDeltasThatComeWithTheirStarts(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "")
-	now := allowDeltas(t, s)
+	now := writeDeltas(t, s)
 	binary, _ := buildPrometheus(t)
 	start := func(dir, configuration, features string) string {
 		address := testport.FreeAddress(t)

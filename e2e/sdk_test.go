@@ -53,7 +53,6 @@ service:
 // Each node is killed once, so the leaders of all sets are.
 func TestDeltasOfAnSDKThroughACollectorAreCountedExactly(t *testing.T) {
 	c := startCluster(t, 3, "")
-	allowDeltas(t, c.nodes[0])
 	proxy := &repeatingProxy{t: t, nodes: c.nodes, random: rand.New(rand.NewPCG(1, 2))}
 	front := httptest.NewServer(proxy)
 	t.Cleanup(front.Close)

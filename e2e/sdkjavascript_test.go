@@ -20,7 +20,6 @@ func TestDeltasOfTheJavaScriptSDKAreCountedExactly(t *testing.T) {
 	}
 	mustRun(t, dir, "npm", "ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund")
 	s := startServer(t, "")
-	allowDeltas(t, s)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", s.url(""))
 	t.Setenv("OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", "delta")
 	var counted struct {

@@ -103,8 +103,6 @@ func (a *API) serveFeatures(registry features.Collector) http.HandlerFunc {
 			}
 			all[category][name] = a.engine.experiments.allow(r.Context(), name)
 		}
-		_, l := limitsOf(r.Context())
-		all[features.OTLPReceiver]["native_delta_ingestion"] = l.StartTimestamps
 		a.respond(w, all, nil)
 	}
 }

@@ -29,7 +29,7 @@ func (a *API) registerFeatures(r features.Collector) {
 			"time_range_labels":     true,
 			"time_range_series":     true,
 		},
-		features.OTLPReceiver: {"delta_conversion": false, "native_delta_ingestion": false},
+		features.OTLPReceiver: {"delta_conversion": false, "native_delta_ingestion": true},
 		features.Prometheus:   {"agent_mode": false, "auto_reload_config": false, "server_mode": true, labels.ImplementationName: true},
 		features.Rules:        {"concurrent_rule_eval": false, "keep_firing_for": a.config.Rules != nil, "query_offset": a.config.Rules != nil},
 		features.Scrape:       {"extra_scrape_metrics": false, "openmetrics2": false, "start_timestamp_zero_ingestion": false, "type_and_unit_labels": false},

@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -23,9 +21,9 @@ const allSeries = `?match[]={__name__!=""}`
 // delta is an increment between two times, in seconds.
 type delta struct{ start, end, count int64 }
 
-func (s *site) allowDeltas(t *testing.T, tenant string, limits ...string) {
+func (s *site) setLimits(t *testing.T, limits ...string) {
 	t.Helper()
-	s.ctl(t, append([]string{"tenants", "limits", tenant, "use_start_timestamps=true"}, limits...)...)
+	s.ctl(t, append([]string{"tenants", "limits", "--all"}, limits...)...)
 }
 
 // ask returns the response to a request of a tenant. Its body is open until the test ends.
@@ -77,12 +75,11 @@ func (s *site) exported(t *testing.T, tenant string) []string {
 	return strings.Fields(s.get(t, tenant, "/api/v1/export"+allSeries))
 }
 
-func TestCopiesOfDeltasKeepTheirStartsAndNeedTheLimit(t *testing.T) {
+func TestCopiesOfDeltasKeepTheirStartsWithoutASetting(t *testing.T) {
 	t.Parallel()
 	from, to := newSite(t, true), newSite(t, true)
 	open := from.clock.Now().Truncate(2 * time.Hour).Add(-time.Hour)
 	sealed := open.Add(-48 * time.Hour)
-	from.allowDeltas(t, "--all")
 	for _, base := range []time.Time{sealed, open} {
 		require.Equal(t, "204", from.sendDeltas(t, "a", base, delta{0, 10, 3}, delta{10, 20, 3}, delta{40, 50, 7}))
 	}
@@ -118,29 +115,15 @@ func TestCopiesOfDeltasKeepTheirStartsAndNeedTheLimit(t *testing.T) {
 		to.copyDeltas(t, tenant, want, args...)
 	}
 
-	to.ctl(t, "tenants", "create", "lines")
-	for _, wantStatus := range []int{http.StatusBadRequest, http.StatusNoContent} {
-		require.Empty(t, to.exported(t, "lines"))
-		require.Equal(t, wantStatus, to.ask(t, "lines", http.MethodPost, "/api/v1/import", strings.Join(want, "\n")).StatusCode)
-		to.allowDeltas(t, "lines")
-	}
+	require.Equal(t, http.StatusNoContent, to.ask(t, "lines", http.MethodPost, "/api/v1/import", strings.Join(want, "\n")).StatusCode)
 	require.ElementsMatch(t, want, to.exported(t, "lines"))
 
 	_, err := to.take(t, export("--no-start-timestamps"), "--tenant=plain")
 	require.NoError(t, err)
-	_, err = to.take(t, export(), "--tenant=plain", "--replace", "--admin-url="+to.Admin)
-	require.ErrorContains(t, err, "use_start_timestamps")
-	to.allowDeltas(t, "plain")
-	require.Len(t, to.exported(t, "plain"), len(want), "nothing is deleted for samples that are rejected")
 	require.NotContains(t, fmt.Sprint(to.exported(t, "plain")), "start_timestamps")
+	to.copyDeltas(t, "plain", want, export(), "--replace", "--admin-url="+to.Admin)
 
-	file := filepath.Join(t.TempDir(), "mirror.yml")
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "{url: 'http://%s/api/v1/write', headers: {X-Scope-OrgID: mirror}}", to.HTTP), 0o600))
-	to.ctl(t, "tenants", "create", "mirror")
-	from.ctl(t, "forwarders", "set", "mirror", file, "--tenant=source", "--from=start")
-	testwait.For(t, "the forwarder to wait", func() bool { return strings.Contains(from.ctl(t, "forwarders", "list"), "use_start_timestamps") })
-	require.Empty(t, to.exported(t, "mirror"))
-	to.allowDeltas(t, "mirror")
+	from.forwardTo(t, to, "mirror")
 	testwait.For(t, "the mirror", func() bool { return fmt.Sprint(to.exported(t, "mirror")) == fmt.Sprint(want) })
 	require.Equal(t, "204", from.sendDeltas(t, "a", open, delta{50, 60, 1}))
 	want = from.exported(t, "source")
@@ -151,17 +134,10 @@ func TestCopiesOfDeltasKeepTheirStartsAndNeedTheLimit(t *testing.T) {
 	to.copyDeltas(t, "salvaged", want, from.settings.DataDir, "--source-tenant=source")
 }
 
-// copyDeltas checks that an import into a new tenant stores nothing before that has the limit, and then everything.
+// copyDeltas imports into a tenant, and checks that it has these JSON lines then.
 func (s *site) copyDeltas(t *testing.T, tenant string, want []string, args ...string) {
 	t.Helper()
-	s.ctl(t, "tenants", "create", tenant)
-	args = append(args, "--tenant="+tenant)
-	_, err := s.take(t, args...)
-	require.ErrorContains(t, err, "use_start_timestamps", tenant)
-	require.NotContains(t, err.Error(), "--token-file")
-	require.Empty(t, s.exported(t, tenant))
-	s.allowDeltas(t, tenant)
-	_, err = s.take(t, args...)
+	_, err := s.take(t, append(args, "--tenant="+tenant)...)
 	require.NoError(t, err)
 	require.Equal(t, want, s.exported(t, tenant), tenant)
 }
@@ -184,14 +160,13 @@ func TestJSONLinesHaveStartTimestampsOnlyIfTheTenantUsesThem(t *testing.T) {
 	whole := plain + `,"start_timestamps":[` + strings.Join(starts, ",") + "]}"
 	require.Equal(t, http.StatusNoContent, s.ask(t, "a", http.MethodPost, "/api/v1/import", whole).StatusCode)
 	require.Equal(t, []string{plain + "}"}, s.exported(t, "a"))
-	s.allowDeltas(t, "a")
+	s.setLimits(t, "use_start_timestamps=true")
 	require.Equal(t, []string{whole}, s.exported(t, "a"))
 }
 
 func TestDeltasOfTwoSendersWithEqualLabels(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
-	s.allowDeltas(t, "--all")
 	base := s.clock.Now().Truncate(time.Hour).Add(-48 * time.Hour)
 	require.Equal(t, "204", s.sendDeltas(t, "a", base, delta{0, 10, 3}, delta{10, 20, 3}))
 	want := s.exported(t, "source")
@@ -220,7 +195,7 @@ func TestDeltasThatATenantsOptionsMergeAreReported(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
 	base := s.clock.Now().Add(-4 * time.Minute)
-	s.allowDeltas(t, "--all", "drop_labels=[pod]")
+	s.setLimits(t, "drop_labels=[pod]")
 	var answers string
 	for i := range int64(8) { // the sets take those of b for copies
 		for _, pod := range []string{"a", "b"} {
@@ -231,7 +206,7 @@ func TestDeltasThatATenantsOptionsMergeAreReported(t *testing.T) {
 
 	s = newSite(t, true)
 	base = s.clock.Now()
-	s.allowDeltas(t, "--all", "accept_ha_samples=true", "ha_replica_label=pod")
+	s.setLimits(t, "accept_ha_samples=true", "ha_replica_label=pod")
 	require.Equal(t, "204", s.sendDeltas(t, "a", base, delta{-10, 0, 3}))
 	require.Equal(t, "204", s.sendDeltas(t, "b", base, delta{-9, 1, 5}))
 	require.Regexp(t, `ha_standby +2 `, s.ctl(t, "tenants", "ledger", "source"))

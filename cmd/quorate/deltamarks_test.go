@@ -29,14 +29,12 @@ func newSiteBeforeMarks(t *testing.T) *site {
 func TestAnImportSendsNoMarksToAServerThatDoesNotKnowThem(t *testing.T) {
 	t.Parallel()
 	from, to := newSite(t, true), newSiteBeforeMarks(t)
-	from.allowDeltas(t, "--all")
-	to.allowDeltas(t, "--all")
 	end := from.clock.Now().UnixMilli()
 	from.sendOTLP(t, otlpDeltas("shop", "a", end-2000, end-1000, 3), otlpDeltas("shop", "a", end-2000, end, 4))
 
 	_, err := to.take(t, "http://"+from.HTTP, fmt.Sprint("--from=", end/1000-5), fmt.Sprint("--to=", end/1000+1), "--source-tenant=source", "--tenant=server")
 	require.NoError(t, err)
-	require.Equal(t, []string{"map[job:shop] 7"}, to.Query(t, "server", "increase(jobs[1m])", end))
+	require.Equal(t, []string{"map[instance:a job:shop] 7"}, to.Query(t, "server", "increase(jobs[1m])", end))
 
 	require.NoError(t, from.node.Close())
 	_, err = to.take(t, from.settings.DataDir, "--source-tenant=source", "--tenant=salvaged", "--continue-on-error")
@@ -47,7 +45,7 @@ func TestAnImportSendsNoMarksToAServerThatDoesNotKnowThem(t *testing.T) {
 func TestOnlyCopiesOfDeltasKeepTheirMarks(t *testing.T) {
 	t.Parallel()
 	for s, knowsMarks := range map[*site]bool{newSite(t, true): true, newSiteBeforeMarks(t): false} {
-		s.allowDeltas(t, "--all")
+		s.setLimits(t, "use_start_timestamps=true")
 		end := s.clock.Now().UnixMilli()
 		start := deltamark.Mark(end-1000, deltamark.UnknownSender)
 		body, err := (&writev2.Request{Symbols: []string{"", "__name__", "jobs", "sizes"}, Timeseries: []writev2.TimeSeries{
@@ -76,7 +74,6 @@ func TestOnlyCopiesOfDeltasKeepTheirMarks(t *testing.T) {
 func TestAnExportKeepsTheStartsOfLongDeltas(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
-	s.allowDeltas(t, "--all")
 	const hour = 3600_000
 	began := s.clock.Now().Truncate(24 * time.Hour).Add(-28*time.Hour + 10*time.Minute).UnixMilli()
 	for end := began + hour; end <= began+8*hour; end += hour {

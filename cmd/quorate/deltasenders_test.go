@@ -99,7 +99,7 @@ func (d deltaDays) requireTotals(t *testing.T, s *site, tenant string) {
 
 func (deltaDays) forEachSender(value int64) (lines []string) {
 	for job := range deltaSenders {
-		lines = append(lines, fmt.Sprintf("map[job:%s] %d", job, value))
+		lines = append(lines, fmt.Sprintf("map[instance:a job:%s] %d", job, value))
 	}
 	return lines
 }
@@ -123,7 +123,7 @@ func (d deltaDays) graphs(t *testing.T, s *site, tenant string, expressions ...s
 func TestEveryDeltaCountsOnceWhateverItsStart(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
-	s.allowDeltas(t, "--all", "enabled_promql_experimental_functions=all")
+	s.setLimits(t, "enabled_promql_experimental_functions=all")
 	d := s.sendDeltaDays(t)
 	expressions := []string{
 		"increase(jobs[10m])", "increase(jobs[1d])", "irate(jobs[5m])", "resets(jobs[1h])",
@@ -142,15 +142,13 @@ func TestEveryDeltaCountsOnceWhateverItsStart(t *testing.T) {
 		}
 	}
 	for _, expression := range []string{`start_timestamp(jobs{job="kept"})`, `start_timestamp(weights{job="kept"})`, `limit_ratio(1, start_timestamp(jobs{job="kept"}))`} {
-		require.Equal(t, []string{fmt.Sprint("map[job:kept] ", d.began/1000)}, s.Query(t, "source", expression, d.last), expression)
+		require.Equal(t, []string{fmt.Sprint("map[instance:a job:kept] ", d.began/1000)}, s.Query(t, "source", expression, d.last), expression)
 	}
 }
 
 func TestCopiesCountEveryDeltaOnceWhateverItsStart(t *testing.T) {
 	t.Parallel()
 	from, to := newSite(t, true), newSite(t, true)
-	from.allowDeltas(t, "--all")
-	to.allowDeltas(t, "--all")
 	d := from.sendDeltaDays(t)
 	from.Seal(t, d.midnight.Add(-24*time.Hour), nil)
 	floats, histograms := "rate(jobs[10m])", "histogram_count(rate(weights[10m]))"
@@ -185,12 +183,24 @@ func TestCopiesCountEveryDeltaOnceWhateverItsStart(t *testing.T) {
 	}
 }
 
-func TestCollidingDeltasOfTwoReplicasAreAddedOrReported(t *testing.T) {
+func TestDeltasOfTwoHostsBothCountInOneMillisecond(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
-	s.allowDeltas(t, "--all")
 	end := s.clock.Now().UnixMilli()
-	of := func(host string, end int64) string { return otlpDeltas("shop", host, end-1000, end, 10) }
+	for _, host := range []string{"a", "b", "a"} { // the last is a retry
+		require.NotContains(t, s.sendOTLP(t, otlpDeltas("shop", host, end-1000, end, 10)), "errorMessage")
+	}
+	for _, total := range []string{"increase(jobs[1m])", "increase(sizes_count[1m])", "histogram_count(increase(weights[1m]))"} {
+		require.Equal(t, []string{"map[] 20"}, s.Query(t, "source", "sum("+total+")", end), total)
+	}
+}
+
+func TestCollidingDeltasOfSendersThatNothingIdentifiesAreAddedOrReported(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, true)
+	end := s.clock.Now().UnixMilli()
+	unnamed := strings.NewReplacer("host.name", "service.version").Replace
+	of := func(version string, end int64) string { return unnamed(otlpDeltas("shop", version, end-1000, end, 10)) }
 	for range 2 {
 		require.NotContains(t, s.sendOTLP(t, of("a", end)), "errorMessage")
 	}
@@ -204,14 +214,14 @@ func TestCollidingDeltasOfTwoReplicasAreAddedOrReported(t *testing.T) {
 	require.Regexp(t, `late_conflict +12 `, s.ctl(t, "tenants", "ledger", "source"))
 	require.Equal(t, []string{"map[job:shop] 20"}, s.Query(t, "source", "increase(jobs[1m])", end+1000))
 
-	s.sendOTLP(t, of("a", end+2000), otlpDeltas("shop", "b", end+1000, end+2000, 5))
+	s.sendOTLP(t, of("a", end+2000), unnamed(otlpDeltas("shop", "b", end+1000, end+2000, 5)))
 	require.Equal(t, []string{"map[job:shop] 35"}, s.Query(t, "source", "increase(jobs[1m])", end+2000))
 }
 
 func TestCopiesCountTheFirstIncrementOfACounter(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, true)
-	s.allowDeltas(t, "--all")
+	s.setLimits(t, "use_start_timestamps=true")
 	end := s.clock.Now().UnixMilli()
 	line := fmt.Sprintf(`{"metric":{"__name__":"failures"},"values":[3,3],"timestamps":[%d,%d],"start_timestamps":[%d,%[3]d]}`, end-1000, end, end-2000)
 	require.Equal(t, http.StatusNoContent, s.ask(t, "source", http.MethodPost, "/api/v1/import", line).StatusCode)

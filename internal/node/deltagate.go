@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
-// deltaGate serves remote write. It keeps copies of deltas out of tenants whose rates would be wrong, and asks
+// deltaGate serves remote write. It notes that a tenant gets a copy of deltas, and asks
 // for the start timestamps of copies; see writepath.DeltasHeader and writepath.StartsHeader.
 type deltaGate struct {
 	tenancy tenancy.Config
@@ -64,8 +64,5 @@ func (g deltaGate) checkDeltas(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err = g.admit(r.Context(), tenant); err != nil && quorate.KindOf(err) == quorate.Invalid { // a 400 would make a forwarder drop the samples
-		return quorate.Errorf(quorate.Forbidden, "the source of the samples has deltas: %w", err)
-	}
-	return err
+	return g.admit(r.Context(), tenant)
 }

@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/ops/admin"
-	"github.com/quorate/quorate/internal/tenant/limits"
-	"github.com/quorate/quorate/metasvc"
 )
 
 func TestAForkWithDeltasMarksItsTenantAgain(t *testing.T) {
@@ -22,7 +20,6 @@ func TestAForkWithDeltasMarksItsTenantAgain(t *testing.T) {
 	backUp(t, n, "early")
 	older := snapshot(t, n)
 	n = s.start(settings)[0]
-	require.NoError(t, n.meta.Client.SetOverrides(t.Context(), 0, []metasvc.Override{{Name: limits.UseStartTimestamps, Value: "true"}}, false))
 	now := s.clock.Now().UnixMilli()
 	line := fmt.Sprintf(`{"metric":{"__name__":"jobs"},"values":[3],"timestamps":[%d],"start_timestamps":[%d],"deltas":true}`, now, now-1000)
 	status, text := n.client().Request(t, http.MethodPost, "/api/v1/import", strings.NewReader(line), "X-Scope-OrgID", "acme")

@@ -34,9 +34,8 @@ type handlers struct {
 	writes  *remote.Handler
 	otlp    *intake.OTLP
 	queries *promql.API
-	// gated and forks are writes for clients, and for forks that are taken back. This cluster has accepted the
-	// deltas of a fork before, although its metadata may have gone back to before the limit was set.
-	gated, forks deltaGate
+	// gated is writes behind the check of the headers of copies.
+	gated deltaGate
 }
 
 // liveHandlers has the handlers with the current settings. There are none until the node serves.
@@ -120,7 +119,6 @@ func (g *gateway) serveHandlers(s *config.Config, writes *remote.Handler, querie
 	g.handlers.Store(&handlers{
 		writes: writes, otlp: g.newOTLP(s, writes), queries: queries,
 		gated: deltaGate{tenancyOf(s), g.admitDeltas, g.marksDeltas, writes},
-		forks: deltaGate{tenancyOf(s), g.noteDeltas, g.marksDeltas, writes},
 	})
 	g.routes.mount()
 }
@@ -199,6 +197,7 @@ func (g *gateway) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP
 		Translation:     translationOf(&s.OTLP),
 		AdmitDeltas:     g.admitDeltas,
 		MarksDeltas:     g.marksDeltas,
+		Instances:       g.instancesOf,
 	}, writes)
 }
 

@@ -34,11 +34,10 @@ func TestATenantWithDeltasKeepsItsStartTimestamps(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n, now := startNode(t, s), testserver.Now().Truncate(time.Second)
-	send := func(tenant string, temporality, want int) string {
+	send := func(tenant string, temporality, want int) {
 		t.Helper()
 		status, text := n.sendOrders(t, tenant, temporality, now)
 		require.Equal(t, want, status, text)
-		return text
 	}
 	increases := func(tenant, want string, headers ...string) {
 		t.Helper()
@@ -51,11 +50,11 @@ func TestATenantWithDeltasKeepsItsStartTimestamps(t *testing.T) {
 	send("counters", cumulativeSum, http.StatusOK)
 	increases("counters", "3") // the rise by 2, extrapolated by half an interval
 	increases("counters", "5", header, "true")
-	require.Contains(t, send("deltas", deltaSum, http.StatusBadRequest), "use_start_timestamps")
-
-	n.client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=use_start_timestamps=true", nil)
 	send("deltas", deltaSum, http.StatusOK)
 	increases("deltas", "8")
+	increases("counters", "3")
+
+	n.client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=use_start_timestamps=true", nil)
 	increases("counters", "5")
 	increases("counters", "3", header, "false")
 
@@ -83,7 +82,7 @@ func TestDeltasWaitForTheirFormat(t *testing.T) {
 	_, text := n.client().RequestAdmin(t, http.MethodPost, "/api/v1/admin/tenants/limits?all=true&limit=use_start_timestamps=true", nil)
 	require.Contains(t, text, "their answers differ")
 	status, text := n.sendOrders(t, "deltas", deltaSum, testserver.Now())
-	require.Equal(t, http.StatusBadRequest, status, text)
+	require.Equal(t, http.StatusServiceUnavailable, status, text)
 	require.Contains(t, text, "needs format 12")
 }
 
@@ -94,7 +93,6 @@ func TestDeltasAreMarkedFromTheirFormatOn(t *testing.T) {
 		s := testserver.Settings(t.TempDir())
 		s.MultiTenancy.Enabled, s.Cluster.HoldFormat = true, int(format)
 		n := startNode(t, s)
-		n.client().Operate(t, http.MethodPost, "tenants/limits?all=true&limit=use_start_timestamps=true", nil)
 		status, text := n.sendOrders(t, "deltas", deltaSum, testserver.Now())
 		require.Equal(t, http.StatusOK, status, text)
 		_, text = n.client().Request(t, http.MethodGet, "/api/v1/export?match[]=orders_total", nil, "X-Scope-OrgID", "deltas")

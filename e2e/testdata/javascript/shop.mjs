@@ -1,5 +1,5 @@
 // Two replicas of a shop count orders with OpenTelemetry's SDK, and send deltas to the endpoint in the environment.
-// Their series have equal labels. The program prints what it has counted.
+// Nothing identifies them, so their series have equal labels. The program prints what it has counted.
 import { setTimeout as wait } from 'node:timers/promises';
 import { OTLPMetricExporter } from '@opentelemetry/exporter-metrics-otlp-http';
 import { resourceFromAttributes } from '@opentelemetry/resources';
@@ -26,9 +26,9 @@ class WatchedExporter extends OTLPMetricExporter {
   }
 }
 
-function startReplica(host) {
+function startReplica(version) {
   const provider = new MeterProvider({
-    resource: resourceFromAttributes({ 'service.name': 'shop', 'host.name': host }),
+    resource: resourceFromAttributes({ 'service.name': 'shop', 'service.version': version }),
     readers: [new PeriodicExportingMetricReader({ exporter: new WatchedExporter(), exportIntervalMillis: 3_600_000 })],
     views: [{ instrumentName: 'weight', aggregation: { type: AggregationType.EXPONENTIAL_HISTOGRAM } }],
   });
@@ -57,7 +57,7 @@ function startReplica(host) {
 }
 
 // The replicas export by turns, so their intervals overlap, but never end in the same millisecond.
-const replicas = [startReplica('web-1'), startReplica('web-2')];
+const replicas = [startReplica('1.0'), startReplica('1.1')];
 for (let round = 0; round < 20; round++) {
   idle = round % 5 === 1;
   for (const replica of replicas) {

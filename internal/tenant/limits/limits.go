@@ -145,7 +145,7 @@ var all = []limit{
 	{"max_concurrent_queries", "Queries that run at the same time on one node. Others wait.", func(l *Limits) any { return &l.MaxQueries }, false, 0},
 	{BlockedLimit, "Up to 256 [queries or patterns](#block-a-query) that are rejected (400).", func(l *Limits) any { return &l.Blocked }, false, 0},
 	{FunctionsLimit, "The [experimental PromQL functions](queries.md#experimental-functions) that queries and rules may use: `all`, `none`, or names such as `info,limitk`. Replaces the setting `query.experimental_functions`.", func(l *Limits) any { return &l.Functions }, false, 0},
-	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use start timestamps, and accepts OpenTelemetry's deltas. Once the tenant has stored a delta, this stays on. A query over several tenants uses them if one of the tenants does.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
+	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use start timestamps, so that a new counter's first increment counts. A tenant's first delta turns this on for good. A query over several tenants uses them if one of the tenants does.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
 }
 
 func find(name string) *limit {

@@ -7,48 +7,39 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
-// laggingMetadata learns that its tenant has deltas only when it confirms its map.
-type laggingMetadata struct {
+// oneTenant is the metadata of a tenant, as far as a node knows them.
+type oneTenant struct {
 	Metadata
-	leased, limit bool
-	confirmations int
+	hasDeltas, limit bool
 }
 
-func (m *laggingMetadata) MapCurrent() bool                 { return m.leased }
-func (m *laggingMetadata) ConfirmMap(context.Context) error { m.confirmations++; return nil }
-
-func (m *laggingMetadata) TenantMap(context.Context, quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error) {
-	return metasvc.Tenant{HasDeltas: m.confirmations > 0}, nil, nil
+func (m oneTenant) TenantMap(context.Context, quorate.TenantID) (metasvc.Tenant, *metasvc.Map, error) {
+	return metasvc.Tenant{HasDeltas: m.hasDeltas}, nil, nil
 }
 
-func (m *laggingMetadata) UsesStarts(context.Context, string) (bool, error) { return m.limit, nil }
+func (m oneTenant) UsesStarts(context.Context, string) (bool, error) { return m.limit, nil }
 
-func TestTheFirstDeltaDoesNotOvertakeItsTenantsRecord(t *testing.T) {
-	m, rows := &laggingMetadata{limit: true}, []wire.Batch{{HistogramStartTimestamps: []int64{0, 5}}}
-	starts, err := StartsOf(t.Context(), m, 1, rows)
-	require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
-	require.Equal(t, Starts{Used: true}, starts)
-	m.leased = true
-	for range 2 {
-		starts, err = StartsOf(t.Context(), m, 1, rows)
-		require.NoError(t, err)
-		require.Equal(t, Starts{Used: true, Deltas: true}, starts)
-		require.Equal(t, 1, m.confirmations)
-	}
-}
-
-func TestRowsThatCannotBeDeltasNeedNoMetadataLeader(t *testing.T) {
-	for _, leased := range []bool{false, true} {
-		for start, limit := range map[int64]bool{5: false, 0: true} {
-			m := &laggingMetadata{leased: leased, limit: limit}
-			starts, err := StartsOf(t.Context(), m, 1, []wire.Batch{{StartTimestamps: []int64{start}}})
+func TestWhatTheStartsOfRowsMean(t *testing.T) {
+	for name, c := range map[string]struct {
+		tenant oneTenant
+		start  int64
+		want   Starts
+	}{
+		"no start":                           {oneTenant{hasDeltas: true, limit: true}, 0, Starts{}},
+		"a counter":                          {oneTenant{}, 5, Starts{}},
+		"a counter, with the limit":          {oneTenant{limit: true}, 5, Starts{Used: true}},
+		"a delta without a mark":             {oneTenant{hasDeltas: true}, 5, Starts{Used: true, Deltas: true}},
+		"a delta before its tenant's record": {oneTenant{}, deltamark.Mark(5, 1), Starts{Used: true, Deltas: true}},
+	} {
+		for _, rows := range []wire.Batch{{StartTimestamps: []int64{0, c.start}}, {HistogramStartTimestamps: []int64{0, c.start}}} {
+			starts, err := StartsOf(t.Context(), c.tenant, 1, []wire.Batch{rows})
 			require.NoError(t, err)
-			require.Zero(t, starts)
-			require.Zero(t, m.confirmations)
+			require.Equal(t, c.want, starts, name)
 		}
 	}
 }

@@ -18,6 +18,10 @@ import (
 // Metadata is what forwarders need of the metadata.
 type Metadata interface {
 	follow.StartsMetadata
+	// ConfirmMap updates the map, so that it has everything committed before the call.
+	ConfirmMap(ctx context.Context) error
+	// MapCurrent reports whether the map lease is valid.
+	MapCurrent() bool
 	NotePosition(ctx context.Context, command metasvc.NotePosition) (index uint64, err error)
 }
 

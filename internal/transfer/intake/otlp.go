@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
-// OTLPConfig configures an OTLP handler. The two sizes are required.
+// OTLPConfig configures an OTLP handler. The two sizes and AdmitDeltas are required.
 type OTLPConfig struct {
 	// Tenancy says how requests name their tenant.
 	Tenancy tenancy.Config
@@ -28,11 +28,12 @@ type OTLPConfig struct {
 	// Translation says how metrics become series.
 	Translation otlp.Settings
 	// AdmitDeltas is called once for a request that has valid points with delta temporality, before anything is stored.
-	// An error of kind Invalid rejects only those points, with its text. Any other error fails the request.
-	// If AdmitDeltas is nil, deltas are rejected.
+	// An error fails the request.
 	AdmitDeltas func(ctx context.Context, tenant string) error
 	// MarksDeltas reports whether deltas may be stored with the marks of package deltamark. nil means no.
 	MarksDeltas func() bool
+	// Instances says which of a tenant's points get a derived instance. nil means all that need one.
+	Instances func(ctx context.Context, tenant string) (otlp.Instances, error)
 }
 
 const (
@@ -53,15 +54,13 @@ type OTLP struct {
 
 // NewOTLP returns a handler that stores metrics through the write path.
 func NewOTLP(c OTLPConfig, write writepath.Path) *OTLP {
-	if c.AdmitDeltas == nil {
-		c.AdmitDeltas = func(context.Context, string) error { return errNoDeltas }
+	if c.Instances == nil {
+		c.Instances = func(context.Context, string) (otlp.Instances, error) { return otlp.Instances{}, nil }
 	}
 	o := &OTLP{config: c, write: write, translator: otlp.NewTranslator(c.Translation, c.Lookback)}
 	o.buffers.New = func() any { return new(otlpBuffers) }
 	return o
 }
-
-var errNoDeltas = quorate.Errorf(quorate.Invalid, "delta temporality is not supported; send cumulative values, or use the collector's deltatocumulative processor")
 
 // ServeHTTP serves one export request. Mount it for every method, so that methods other
 // than POST get its 405.
@@ -110,15 +109,17 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), otlpStoreTimeout)
 	defer cancel()
+	instances, err := o.config.Instances(ctx, from.Tenant)
+	if err != nil {
+		return otlpOutcome{}, err
+	}
 	request, err := o.translator.Parse(body, otlp.Hooks{
 		Reserve:     write.Reserve,
 		AdmitDeltas: func() error { return o.config.AdmitDeltas(ctx, from.Tenant) },
 		MarksDeltas: o.config.MarksDeltas,
+		Instances:   instances,
 	})
 	if err != nil {
-		if ctx.Err() != nil { // senders would not retry the 500 of a bare timeout
-			err = errNotInTime(err)
-		}
 		return otlpOutcome{}, err
 	}
 	defer request.Close()
@@ -132,7 +133,7 @@ func storeOTLP(ctx context.Context, write writepath.Request, request *otlp.Reque
 	var tally otlpTally
 	for request.Next() {
 		if err := ctx.Err(); err != nil {
-			return otlpOutcome{}, errNotInTime(err)
+			return otlpOutcome{}, quorate.Errorf(quorate.Unavailable, "metrics are not stored in time: %w", err)
 		}
 		result, err := write.Store(ctx, writepath.Message{Source: request, Extra: extra})
 		if err != nil && (quorate.KindOf(err) != quorate.Invalid || request.Len() == 0) { // it is not about some series
@@ -145,8 +146,4 @@ func storeOTLP(ctx context.Context, write writepath.Request, request *otlp.Reque
 	invalid.Add(ledger.InvalidPoint, parsed.Rejected, func() string { return parsed.Reason })
 	write.Reject(ctx, invalid)
 	return newOTLPOutcome(parsed, &tally), nil
-}
-
-func errNotInTime(err error) error {
-	return quorate.Errorf(quorate.Unavailable, "metrics are not stored in time: %w", err)
 }

@@ -74,8 +74,14 @@ func (o otlpOutcome) write(w http.ResponseWriter, r *http.Request) {
 
 // RefuseOTLP writes an error in the form that OTLP prescribes, in the encoding of the
 // request.
+//
+// Senders retry only 429, 502, 503 and 504 (the OTLP specification, "Retryable Response Codes"). An internal
+// error may pass or be that of one node, so it gets a 503.
 func RefuseOTLP(w http.ResponseWriter, r *http.Request, err error) {
 	kind := quorate.KindOf(err)
+	if kind == quorate.Internal {
+		kind = quorate.Unavailable
+	}
 	httperror.SetRetryAfter(w.Header(), kind, err, time.Second)
 	writeStatus(w, r, httperror.Status(kind), kind, err.Error())
 }

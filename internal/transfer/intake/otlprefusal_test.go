@@ -64,16 +64,6 @@ func TestRefusedPointsAreCountedAndTheOthersStored(t *testing.T) {
 		refused int64
 		says    string
 	}{
-		"delta": {func(to pmetric.MetricSlice) {
-			sum := testmetrics.Add(to, "requests", "").SetEmptySum()
-			sum.SetAggregationTemporality(pmetric.AggregationTemporalityDelta)
-			for i := range int64(2) {
-				p := sum.DataPoints().AppendEmpty()
-				p.SetStartTimestamp(at(testTime + i - 1))
-				p.SetTimestamp(at(testTime + i))
-				p.SetIntValue(1)
-			}
-		}, 2, `metric "requests": delta temporality is not supported`},
 		"no temporality": {func(to pmetric.MetricSlice) {
 			testmetrics.Add(to, "sizes", "").SetEmptyHistogram().DataPoints().AppendEmpty().SetTimestamp(at(testTime))
 		}, 1, `metric "sizes": aggregation temporality is not set`},
@@ -123,7 +113,7 @@ func TestRefusedPointsAreCountedAndTheOthersStored(t *testing.T) {
 	}
 }
 
-func TestTheHookDecidesOnDeltas(t *testing.T) {
+func TestDeltasAreStoredOnlyOnceTheirTenantIsKnownToHaveThem(t *testing.T) {
 	m := pmetric.NewMetrics()
 	to := testmetrics.AddResource(m, "a")
 	goodPoint(to)
@@ -140,7 +130,7 @@ func TestTheHookDecidesOnDeltas(t *testing.T) {
 		code, samples int
 	}{
 		{nil, 200, 4},
-		{failure(quorate.Invalid, "switch it on", 0), 200, 2},
+		{context.DeadlineExceeded, 503, 0},
 		{failure(quorate.Unavailable, "no leader", 0), 503, 0},
 	} {
 		e, calls := new(otlpEndpoint), 0
@@ -220,7 +210,7 @@ func TestSamplesThatAreNotNamedAreCountedToo(t *testing.T) {
 func TestSendersAreToldWhenToSendAgain(t *testing.T) {
 	m := pmetric.NewMetrics()
 	everyType(testmetrics.AddResource(m, "a"))
-	for kind, code := range map[quorate.ErrorKind]int{quorate.Limited: 429, quorate.Unavailable: 503, quorate.Internal: 500, quorate.Forbidden: 403} {
+	for kind, code := range map[quorate.ErrorKind]int{quorate.Limited: 429, quorate.Unavailable: 503, quorate.Internal: 503, quorate.Forbidden: 403} {
 		for _, media := range []string{"application/x-protobuf", "application/json"} {
 			e := &otlpEndpoint{answer: func(_, _, _ int) (writepath.Result, error) {
 				return writepath.Result{}, failure(kind, "not now", 7*time.Second)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/deltamark"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -18,8 +17,6 @@ const millisecond = 1_000_000 // ns
 
 // deltas is what a request knows about its points with delta temporality.
 type deltas struct {
-	// rule is the reason to reject all of them, or "".
-	rule  string
 	marks bool // see Hooks.MarksDeltas
 	// mayCollide means that two of one series may end in the same millisecond: one is shorter than that, or two
 	// resources give their series the same labels.
@@ -30,18 +27,12 @@ type deltas struct {
 	resources map[wire.SeriesKey]int32
 }
 
-// admitDeltas asks the hook about the deltas of a valid body. If it rejects them, the body is parsed again without
-// them, since they also count for target_info.
+// admitDeltas tells the hook of the deltas of a valid body.
 func (r *Request) admitDeltas() {
 	if r.err != nil || !slices.ContainsFunc(r.metrics, func(m metric) bool { return m.delta }) {
 		return
 	}
-	if r.err = r.hooks.AdmitDeltas(); r.err != nil && quorate.KindOf(r.err) == quorate.Invalid {
-		again := progress{body: r.body, hooks: r.hooks, deltas: deltas{rule: r.err.Error()}}
-		r.reset()
-		r.progress = again
-		r.parse()
-	}
+	r.err = r.hooks.AdmitDeltas()
 	r.deltas.marks = r.hooks.MarksDeltas != nil && r.hooks.MarksDeltas()
 }
 

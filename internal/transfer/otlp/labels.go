@@ -124,6 +124,9 @@ func (b *labelBuilder) collectLocked(r *Request, m *metric) {
 		b.list, b.spare = overlay(b.spare[:0], s.promoted, b.list), b.list
 	}
 	b.list, b.spare = overlay(b.spare[:0], b.list, s.target), b.list
+	if b.point.hasDerivedInstance {
+		b.list, b.spare = overlay(b.spare[:0], b.list, s.instance.labels), b.list
+	}
 	if len(s.own) > 0 {
 		b.list, b.spare = overlay(b.spare[:0], b.list, s.own), b.list
 	}

@@ -55,6 +55,7 @@ type point struct {
 	// size is the approximate length of the labels of one of its series.
 	size                int32
 	stale, hasExemplars bool
+	hasDerivedInstance  bool
 	// sender is that of a delta.
 	sender deltamark.Sender
 }
@@ -110,7 +111,7 @@ func (r *Request) readTemporality(m *metric, data []byte) (rule string) {
 		return ""
 	case deltaTemporality:
 		m.delta = true
-		return r.deltas.rule
+		return ""
 	}
 	return "aggregation temporality is not set; it must be cumulative or delta"
 }
@@ -138,14 +139,18 @@ func (r *Request) parsePoints(s *scope, m *metric, data []byte, metricRule strin
 		if m.kind >= explicitHistogram {
 			series = r.inspectDistribution(m)
 		}
-		r.countLabels(series, size)
 		r.warnOfCollision(l, "data point")
 		record(r, &r.points, point{
 			key: mix(key, l.hash), message: r.spanOf(f.bytes()), start: d.start, time: d.time, value: d.value,
 			metric: int32(len(r.metrics)), size: int32(size), stale: d.stale, hasExemplars: len(d.exemplars) > 0,
 		})
+		p := &r.points[len(r.points)-1]
+		if s.instance.missing != 0 && r.err == nil {
+			r.addInstance(p, m, &s.instance)
+		}
+		r.countLabels(series, int(p.size))
 		if m.delta {
-			r.noteDelta(s, m, &r.points[len(r.points)-1], len(r.points) == first+1)
+			r.noteDelta(s, m, p, len(r.points) == first+1)
 		}
 	}
 	if len(r.points) > first {

@@ -55,6 +55,9 @@ type labelName struct {
 	rule string
 	// promoted means that a resource attribute with this key is a label of all series.
 	promoted bool
+	// identifies and position are those of identityOf.
+	identifies identity
+	position   int
 }
 
 // labelName translates an attribute's key.
@@ -83,6 +86,7 @@ func (t *Translator) labelName(key []byte) *labelName {
 	var err error
 	l.name, err = namer.Build(l.key)
 	l.hash, l.rule = hashString(l.name), ruleOf(err)
+	l.identifies, l.position = identityOf(l.key, l.name)
 	if s.PromoteAllResourceAttributes {
 		l.promoted = !slices.Contains(s.IgnoreResourceAttributes, l.key)
 	} else {

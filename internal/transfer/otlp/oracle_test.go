@@ -52,6 +52,7 @@ import (
 //  11. The values of a key that a list has twice are joined in their order. Prometheus does that only if it escapes
 //     names, and its sort is stable only up to 12 attributes.
 //  12. Deltas of a series that end in the same millisecond are merged.
+//  13. A resource without an instance id may get a derived instance. The comparison turns that off.
 type oracle struct {
 	storage.AppenderV2
 	translation
@@ -66,7 +67,7 @@ type oracle struct {
 	anyDelta, anyShort bool
 }
 
-func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *oracle {
+func askOracle(t *testing.T, s Settings, metrics pmetric.Metrics) *oracle {
 	t.Helper()
 	c := config.DefaultOTLPConfig
 	c.PromoteResourceAttributes, c.IgnoreResourceAttributes = s.PromoteResourceAttributes, s.IgnoreResourceAttributes
@@ -74,7 +75,7 @@ func askOracle(t *testing.T, s Settings, deltas bool, metrics pmetric.Metrics) *
 	o := &oracle{t: t, translation: translation{metadata: map[[4]string]bool{}}, settings: upstream.Settings{
 		AddMetricSuffixes: s.TranslationStrategy.ShouldAddSuffixes(), AllowUTF8: !s.TranslationStrategy.ShouldEscape(),
 		PromoteResourceAttributes: upstream.NewPromoteResourceAttributes(c), KeepIdentifyingResourceAttributes: s.KeepIdentifyingResourceAttributes,
-		ConvertHistogramsToNHCB: s.ConvertHistogramsToNHCB, PromoteScopeMetadata: s.PromoteScopeMetadata, AllowDeltaTemporality: deltas,
+		ConvertHistogramsToNHCB: s.ConvertHistogramsToNHCB, PromoteScopeMetadata: s.PromoteScopeMetadata, AllowDeltaTemporality: true,
 		LabelNameUnderscoreSanitization: c.LabelNameUnderscoreSanitization, LabelNamePreserveMultipleUnderscores: c.LabelNamePreserveMultipleUnderscores,
 	}}
 	for _, resource := range metrics.ResourceMetrics().All() {
@@ -262,25 +263,24 @@ func withoutRepeatedInfo(samples []sample) []sample {
 
 // comparison compares requests with the oracle. Its translators and known series outlast a request.
 type comparison struct {
-	translators [256]*Translator
+	translators [128]*Translator
 	known       map[wire.SeriesKey]string
 	// requests, samples and rejected count what was compared.
 	requests, samples, rejected int
 }
 
-// check compares a body under some settings. Their highest bit rejects deltas.
+// check compares a body under some settings.
 func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 	t.Helper()
+	settings %= uint8(len(c.translators))
 	if c.translators[settings] == nil {
 		c.translators[settings] = NewTranslator(settingsOf(settings), 0)
 	}
 	if c.known == nil || len(c.known) > 100_000 {
 		c.known = map[wire.SeriesKey]string{}
 	}
-	hooks, deltas := allowAll(), settings < 0x80
-	if !deltas {
-		hooks.AdmitDeltas = func() error { return quorate.Errorf(quorate.Invalid, "no deltas") }
-	}
+	hooks := allowAll()
+	hooks.Instances.From = Never // 13
 	cold, err := translate(c.translators[settings], body, hooks, map[wire.SeriesKey]string{})
 	if errors.Is(err, errTag) || errors.Is(err, ErrNesting) || err != nil && quorate.KindOf(err) == quorate.TooLarge { // 10
 		return err
@@ -299,7 +299,7 @@ func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 	if !slices.Equal(cold.keys, warm.keys) || !slices.EqualFunc(cold.samples, warm.samples, sample.equal) || cold.Outcome != warm.Outcome {
 		fail("with known series: %v\nwithout: %v", warm.samples, cold.samples)
 	}
-	o := askOracle(t, settingsOf(settings), deltas, request.Metrics())
+	o := askOracle(t, settingsOf(settings), request.Metrics())
 	if o.incomparable {
 		return nil
 	}

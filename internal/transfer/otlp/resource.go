@@ -24,6 +24,8 @@ type scope struct {
 	// key is the hash of the settings and the lists, and size their length in bytes.
 	key  wire.SeriesKey
 	size int
+	// instance is no part of key and size, since only some points get it.
+	instance derivedInstance
 }
 
 // parseResource parses a ResourceMetrics.
@@ -37,6 +39,7 @@ func (r *Request) parseResource(message []byte) {
 	}
 	s, first := scope{key: r.translator.key}, len(r.points)
 	s.target = r.targetLabels(&s)
+	s.instance = r.deriveInstance(s.target)
 	ofInfo := s
 	s.promoted = r.promotedLabels(&s)
 	f := r.fields(message)

@@ -30,36 +30,41 @@ func (s *timeSpan) add(t uint64) {
 }
 
 // addTargetInfo records the current resource's target_info as a point that lasts from the earliest of its data
-// points to the latest.
+// points to the latest. It has the derived instance if one of them has, so that a join finds it.
 func (r *Request) addTargetInfo(s scope, message []byte, points []point) {
 	var times timeSpan
+	derived := false
 	for i := range points {
 		times.add(points[i].time)
+		derived = derived || points[i].hasDerivedInstance
 	}
 	r.times.add(times.earliest)
 	r.times.add(times.latest)
 	l := &r.ofResource
 	r.warnOfCollision(l, "resource")
-	if r.err != nil || !r.hasTargetInfo(&s) {
+	if r.err != nil || !r.hasTargetInfo(derived || len(s.target) > 0) {
 		return
 	}
 	record(r, &r.points, point{
 		key: mix(mixNumber(s.key, uint64(targetInfo)), l.hash), message: r.spanOf(message), start: times.earliest, time: times.latest,
 		metric: int32(len(r.metrics)), size: int32(s.size + l.size),
 	})
+	if derived {
+		s.instance.addTo(&r.points[len(r.points)-1])
+	}
 	record(r, &r.metrics, metric{kind: targetInfo, family: targetInfoFamily, help: targetInfoHelp, scope: int32(len(r.scopes)), infoPoint: int32(len(r.points) - 1)})
 	record(r, &r.scopes, s)
 }
 
-// hasTargetInfo reports whether the current resource has a job or an instance, and another attribute.
-func (r *Request) hasTargetInfo(s *scope) bool {
-	identified, others := len(s.target) > 0, false
+// hasTargetInfo reports whether the current resource has a job or an instance, and another attribute. identified
+// means that its series have one of the two.
+func (r *Request) hasTargetInfo(identified bool) bool {
+	others := false
 	for i := range r.ofResource.n {
 		a := &r.ofResource.slots[i]
 		others = others || a.rule == "" && (!slices.Contains(identifyingKeys, a.key) || r.ofResource.find(a.key) != a)
 		if !identified && (a.name == model.JobLabel || a.name == model.InstanceLabel) {
-			r.text = r.text[:0]
-			identified = len(a.value.text(&r.text)) > 0
+			identified = !r.isEmpty(a)
 		}
 		if identified && others {
 			return true

@@ -48,11 +48,12 @@ func NewTranslator(s Settings, lookback time.Duration) *Translator {
 type Hooks struct {
 	// Reserve is called for the memory that the request holds beside its body. An error fails the request.
 	Reserve func(bytes int64) error
-	// AdmitDeltas is called once, if a valid body has a valid point with delta temporality. An error of kind Invalid
-	// rejects all such points. Any other error fails the request.
+	// AdmitDeltas is called once, if a valid body has a valid point with delta temporality. An error fails the request.
 	AdmitDeltas func() error
 	// MarksDeltas reports whether admitted deltas get the marks of package deltamark.
 	MarksDeltas func() bool
+	// Instances says which points get a derived instance.
+	Instances Instances
 }
 
 // Parse parses an ExportMetricsServiceRequest of less than 4 GiB. The body must not change until the Request is
