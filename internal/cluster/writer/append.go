@@ -184,7 +184,7 @@ func (q *request) collectPart(b *bucketParts, p *part) {
 		if q.m.Format() < leadersWarmFormat {
 			q.writer.warmup.noteWrite(q.m.Set(p.set), q.now)
 		}
-	case errors.Is(p.err, errSealing) && q.isTiredOfSeal(b, p):
+	case errors.Is(p.err, errSealing) && q.isTiredOfSeal(p):
 		q.giveUpSealing(p)
 	case p.result != nil && p.result.Status == wire.BatchTooManySeries:
 		q.refuseExcess(p)
@@ -216,13 +216,13 @@ func (q *request) collectRefusal(p *part) when {
 }
 
 // refuseExcess refuses the rows of the series for which the tenant or a node has no room,
-// and sends the others again. A sender that can wait is asked to, if room is being made.
+// and sends the others again. The sender is asked to wait if room is being made.
 func (q *request) refuseExcess(p *part) {
 	noMemory, labelSet := p.result.NoMemory, p.result.LabelSet
 	if q.confined { // these name the largest tenant, and perhaps other teams
 		noMemory, labelSet = "a node has no memory for new series", "a label set"
 	}
-	if p.result.MemoryComes && q.comesAgain() {
+	if p.result.MemoryComes && q.comesAgain(forRoom) {
 		q.fail(&quorate.Error{Kind: quorate.Unavailable, Err: errors.New(noMemory), RetryAfter: retrySeal})
 		return
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Where there is no room for late samples, a sender of fresh ones gets on. An import
-// comes again, and so does a sender that lags behind, whose samples are lost otherwise.
-func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
+// Where there is no room for late samples, their sender comes again. If that lasts, a sender of fresh ones
+// gets on. An import still comes again, and so does a sender that lags behind.
+func TestProtocol15WithoutRoomOldRowsWait(t *testing.T) {
 	for name, c := range map[string]struct {
 		backfill   bool
 		newest     int64
@@ -34,6 +34,8 @@ func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := NewRig(t, func(c *metasvc.ClientConfig) { c.MaxOverlays, c.RoomTimeout = 1, time.Millisecond })
 			r.Keep(t)
+			var passed atomic.Int64
+			r.Now = func() time.Time { return Now.Add(time.Duration(passed.Load())) }
 			var both []Metric // series of both shards
 			for i := range 20 {
 				both = append(both, Metric{labels.FromStrings("__name__", "m", "i", fmt.Sprintf("%02d", i)), []Float{{At(-3600), 1}, {At(c.newest), 2}}})
@@ -46,11 +48,12 @@ func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
 			if late <= 0 || late >= len(both) {
 				t.Errorf("%d rows are stored; want the %d current ones and the late ones of one shard", result.Floats, len(both))
 			}
-			var e *quorate.Error
-			if c.comesAgain {
-				if !errors.As(err, &e) || e.Kind != quorate.Unavailable || e.RetryAfter <= 0 || result.Refused != 0 {
-					t.Errorf("got %+v, %v; want Unavailable, with a time to retry after", result, err)
-				}
+			expectRetry(t, result, err)
+			result, err = r.Append(t.Context(), r.Tenant, in) // this time, no shard finds room
+			expectRetry(t, result, err)
+			passed.Store(int64(30 * time.Minute))
+			if result, err = r.Append(t.Context(), r.Tenant, in); c.comesAgain {
+				expectRetry(t, result, err)
 			} else if quorate.KindOf(err) != quorate.Invalid || result.Refused != len(both)-late || !strings.Contains(err.Error(), "1 overlays are open already") || !strings.Contains(err.Error(), "quorate import") {
 				t.Errorf("got %+v, %v; want the late rows of the other shard refused, with the way to send them", result, err)
 			}
@@ -58,6 +61,14 @@ func TestProtocol15WithoutRoomOldRowsAloneAreRefused(t *testing.T) {
 				t.Errorf("%d series are read, want %d", got, len(both))
 			}
 		})
+	}
+}
+
+func expectRetry(t *testing.T, result wire.WriteResult, err error) {
+	t.Helper()
+	var e *quorate.Error
+	if !errors.As(err, &e) || e.Kind != quorate.Unavailable || e.RetryAfter != 5*time.Second || result.Refused != 0 {
+		t.Errorf("got %+v, %v; want Unavailable, with a time to retry after", result, err)
 	}
 }
 

@@ -1,7 +1,6 @@
 package writer_test
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -33,9 +32,9 @@ func hangingSeal(t *testing.T) (r *Rig, k *Keeper, passed *atomic.Int64) {
 	return r, k, passed
 }
 
-// A large day is sealed for minutes. Who sends fresh samples besides late ones does not
-// wait for that, and who has late ones alone loses none.
-func TestProtocol15ALongSealHoldsUpNoFreshSamples(t *testing.T) {
+// A large day is sealed for minutes, and its late samples are sent again meanwhile. A seal that does not
+// end blocks no sender of fresh samples for good.
+func TestProtocol15LateSamplesWaitForALongSeal(t *testing.T) {
 	r, k, passed := hangingSeal(t)
 	l := labels.FromStrings("__name__", "m")
 	late := Metric{l, []Float{{At(-3600), 1}}}
@@ -52,22 +51,26 @@ func TestProtocol15ALongSealHoldsUpNoFreshSamples(t *testing.T) {
 	testwait.For(t, "a few tries", func() bool { return tries() > 2 })
 	passed.Store(int64(3 * time.Second))
 	a := <-first
-	if quorate.KindOf(a.err) != quorate.Invalid || !strings.Contains(a.err.Error(), "being sealed") || a.result.Floats != 1 || a.result.Refused != 1 {
-		t.Errorf("got %+v, %v; want the fresh row stored and the late one refused", a.result, a.err)
-	}
+	expectRetry(t, a.result, a.err)
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: 0=3`)
 
-	before := tries()
-	if _, _, err := r.Write(t, Metric{l, []Float{{At(-3500), 2}, {At(1), 4}}}); quorate.KindOf(err) != quorate.Invalid || tries() != before+1 {
-		t.Errorf("the next request got %v after %v tries; want it refused without waiting again", err, tries()-before)
+	before, mixed := tries(), (&Sent{Metrics: []Metric{{l, []Float{{At(-3500), 2}, {At(1), 4}}}}}).Request()
+	passed.Store(int64(29 * time.Minute))
+	result, err := r.Append(t.Context(), r.Tenant, mixed)
+	expectRetry(t, result, err)
+	if tries() != before+1 {
+		t.Errorf("the next request took %v tries; want it to fail without waiting again", tries()-before)
+	}
+	passed.Store(int64(31 * time.Minute))
+	result, err = r.Append(t.Context(), r.Tenant, mixed)
+	if quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), "being sealed") || result.Floats != 1 || result.Refused != 1 {
+		t.Errorf("got %+v, %v; want the fresh row stored and the late one rejected", result, err)
 	}
 	backfill := (&Sent{Metrics: []Metric{late, {l, []Float{{At(2), 5}}}}}).Request()
 	backfill.Backfill = true
-	for name, in := range map[string]*wire.WriteRequest{"late samples alone": (&Sent{Metrics: []Metric{late}}).Request(), "an import": backfill} {
+	for _, in := range []*wire.WriteRequest{(&Sent{Metrics: []Metric{late}}).Request(), backfill} {
 		result, err := r.Append(t.Context(), r.Tenant, in)
-		var e *quorate.Error
-		if !errors.As(err, &e) || e.Kind != quorate.Unavailable || e.RetryAfter != 5*time.Second || result.Refused != 0 {
-			t.Errorf("%s: got %+v, %v; want Unavailable, with a time to retry after", name, result, err)
-		}
+		expectRetry(t, result, err)
 	}
 	k.Hold("judge", false)
 	r.TouchMap(t)

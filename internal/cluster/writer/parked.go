@@ -32,8 +32,8 @@ var (
 
 // parkedRows are rows that no set can take at the moment. Either their time has no open
 // bucket, or their shard is sealed and its overlay is missing or not ready. The missing
-// bucket or overlay is opened while the other rows' batches are written, so that old
-// rows never delay fresh ones (PROTOCOL 15).
+// bucket or overlay is opened while the other rows' batches are written, so that a
+// request's fresh rows do not wait for its old ones (PROTOCOL 15).
 type parkedRows struct {
 	// For rows without a bucket: their policy, the time that the bucket should cover,
 	// and one timestamp that it must cover.
@@ -173,6 +173,7 @@ func (q *request) collectParked() {
 		case p.copies != nil:
 			q.accountCopies(p.copies)
 		case p.err == nil:
+			q.writer.waits.foundRoom()
 			q.pending.add(atOnce, errJustOpened, p.rows...)
 		case retry.IsRetriable(p.err):
 			q.pending.add(afterRefresh, p.err, p.rows...)
@@ -189,7 +190,7 @@ func (q *request) giveUpParked(p *parkedRows) {
 	switch {
 	case metasvc.OverBudget(p.err):
 		q.full = p.err
-		if q.comesAgain() {
+		if q.comesAgain(forRoom) {
 			q.fail(p.err)
 			return
 		}

@@ -33,8 +33,6 @@ type request struct {
 	cache  *routecache.Cache // of the tenant
 	in     *wire.WriteRequest
 	now    int64 // ms
-	// upToDate is the result of isUpToDate.
-	upToDate bool
 	// wrongRefs means that a set has rejected refs. A replica that has named them would do so again.
 	wrongRefs bool
 	// resent means that rows with an unknown outcome were sent again.
@@ -129,7 +127,7 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 	q.writer, q.id, q.in = w, tenant, in
 	q.cache, q.rounds = w.caches.Of(tenant), 0
 	q.now = w.now().UnixMilli()
-	q.upToDate, q.wrongRefs, q.resent = q.isUpToDate(), false, false
+	q.wrongRefs, q.resent = false, false
 	q.lookupsEnd = time.Time{}
 	n := len(in.Series)
 	if cap(q.routes) < n {

@@ -34,7 +34,7 @@ func (q *request) mayBeCopies(p *parkedRows) bool {
 func (q *request) lookupDeadline() time.Time {
 	if q.lookupsEnd.IsZero() {
 		timeout := q.writer.writeTimeout * 3 / 25
-		if q.comesAgain() {
+		if !q.isUpToDate(q.now) {
 			timeout = q.writer.writeTimeout * 10 / 25
 		}
 		q.lookupsEnd = time.Now().Add(timeout)

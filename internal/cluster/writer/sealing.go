@@ -3,6 +3,7 @@ package writer
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -14,12 +15,14 @@ import (
 // the set takes no samples. That takes a second for a set that was opened for a few old
 // samples, and minutes for a large day (PROTOCOL 15).
 const (
-	// sealPatience bounds how long requests wait for a bucket that is being sealed. All
-	// requests for the bucket share this time.
+	// sealPatience bounds how long requests wait for a set that is being sealed. All
+	// requests for the set share this time.
 	sealPatience = 3 * time.Second
-	// sealMemory is the time without such requests after which the next one may wait
-	// again.
-	sealMemory = 15 * time.Second
+	// maxBlocked is for how long old rows may block the queue of a sender that has fresh samples too. It
+	// outlasts the seal of a large day, and is well below the two hours that Prometheus' log lasts at least.
+	maxBlocked = 30 * time.Minute
+	// waitMemory is the time without a waiting request after which a wait is forgotten.
+	waitMemory = time.Hour
 	// retrySeal is when the client may retry a request that stopped waiting.
 	retrySeal = 5 * time.Second
 	// upToDate is the largest age of a request's newest sample at which the sender
@@ -30,48 +33,56 @@ const (
 // errSealing means that a set takes no samples because it is being sealed.
 var errSealing = errors.New("being sealed, and takes no samples until that is done")
 
-// sealWaits records since when requests wait for the seals of buckets.
-type sealWaits struct {
-	mu      sync.Mutex // guards what follows
-	buckets map[quorate.BucketID]sealWait
+// waits records since when old rows wait: for the seal of a set, or for room.
+type waits struct {
+	mu   sync.Mutex // guards what follows
+	sets map[quorate.ReplicaSetID]wait
 }
 
-type sealWait struct{ since, last time.Time }
+type wait struct{ since, last time.Time }
 
-// tooLong records that a request waits for the seal of a bucket, and reports whether
-// requests have waited long enough.
-func (w *sealWaits) tooLong(bucket quorate.BucketID, now time.Time) bool {
+// forRoom stands for the sets that cannot be opened yet, or have no memory yet.
+const forRoom quorate.ReplicaSetID = 0
+
+// note records that a request waits for a set, and returns since when requests have.
+func (w *waits) note(set quorate.ReplicaSetID, now time.Time) (since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for id, wait := range w.buckets {
-		if now.Sub(wait.last) > sealMemory {
-			delete(w.buckets, id)
-		}
+	maps.DeleteFunc(w.sets, func(_ quorate.ReplicaSetID, other wait) bool { return now.Sub(other.last) > waitMemory })
+	since = now
+	if known, ok := w.sets[set]; ok {
+		since = known.since
 	}
-	wait, known := w.buckets[bucket]
-	if !known {
-		wait.since = now
+	if w.sets == nil {
+		w.sets = make(map[quorate.ReplicaSetID]wait)
 	}
-	wait.last = now
-	if w.buckets == nil {
-		w.buckets = make(map[quorate.BucketID]sealWait)
-	}
-	w.buckets[bucket] = wait
-	return now.Sub(wait.since) >= sealPatience
+	w.sets[set] = wait{since, now}
+	return since
+}
+
+// foundRoom ends the wait for room. That for a seal needs no end, because a set is sealed only once.
+func (w *waits) foundRoom() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.sets, forRoom)
 }
 
 // isTiredOfSeal reports whether a part stops waiting for its set, which is being
 // sealed. It tries at least twice, because the first attempt's map may not show yet
 // that the seal is done. Exemplars alone do not wait.
-func (q *request) isTiredOfSeal(b *bucketParts, p *part) bool {
-	return q.rounds > 1 && (p.hasExemplarsAlone() || q.writer.seals.tooLong(b.bucket.ID, q.writer.now()))
+func (q *request) isTiredOfSeal(p *part) bool {
+	if q.rounds <= 1 {
+		return false
+	}
+	now := q.writer.now()
+	return p.hasExemplarsAlone() || now.Sub(q.writer.waits.note(p.set, now)) >= sealPatience
 }
 
 func (p *part) hasExemplarsAlone() bool { return p.batch.Rows() == len(p.batch.ExemplarSeries) }
 
 // giveUpSealing stops waiting for a seal with the rows of a part.
 func (q *request) giveUpSealing(p *part) {
-	if !p.hasExemplarsAlone() && q.comesAgain() {
+	if !p.hasExemplarsAlone() && q.comesAgain(p.set) {
 		q.fail(&quorate.Error{Kind: quorate.Unavailable, Err: p.err, RetryAfter: retrySeal})
 		return
 	}
@@ -82,16 +93,22 @@ func (q *request) giveUpSealing(p *part) {
 	}
 }
 
-// comesAgain reports whether the sender should keep old rows that no set takes now, and
-// send them again. If the sender is up to date, they are refused instead, because its
-// fresh samples would have to wait too. A sender that lags behind, or imports, has
-// nothing fresh to send before these rows.
-func (q *request) comesAgain() bool { return q.in.Backfill || !q.upToDate }
+// comesAgain reports whether the sender should keep old rows that wait for a set, and send them again.
+// If the wait does not end, a sender that was up to date at its start would lose all later samples, so its
+// old rows are rejected instead. A sender that lags behind, or imports, has nothing fresh to send before them.
+func (q *request) comesAgain(set quorate.ReplicaSetID) bool {
+	now := q.writer.now()
+	since := q.writer.waits.note(set, now)
+	return now.Sub(since) < maxBlocked || !q.isUpToDate(since.UnixMilli())
+}
 
-// isUpToDate reports whether the request has a fresh sample. Most often the first one
-// is fresh.
-func (q *request) isUpToDate() bool {
-	oldest := q.now - upToDate.Milliseconds()
+// isUpToDate reports whether the request is no import, and has a sample that was fresh at a time (ms) or
+// later. Most often the first one is.
+func (q *request) isUpToDate(at int64) bool {
+	if q.in.Backfill {
+		return false
+	}
+	oldest := at - upToDate.Milliseconds()
 	if q.in.Newest >= oldest { // in another part of it
 		return true
 	}

@@ -70,7 +70,7 @@ type Writer struct {
 	metrics      *metrics
 
 	warmup   *warmup
-	seals    sealWaits
+	waits    waits
 	lookups  lookupBudget
 	numbers  setNumbers
 	requests sync.Pool // of *request
