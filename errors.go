@@ -21,10 +21,11 @@ const (
 	Unsupported
 	// NotFound is a request for something that does not exist (404).
 	NotFound
-	// Limited is a request that exceeds a tenant's own limit (429 with Retry-After).
+	// Limited is a request over a limit of requests (429 with Retry-After). Remote write never gets it,
+	// because Prometheus drops samples after a 429.
 	Limited
 	// Unavailable is a temporary condition of the server: no leader, overload, a full
-	// disk, an exhausted budget, an unknown outcome (503 with Retry-After). A retry is
+	// disk, an exhausted budget or rate, an unknown outcome (503 with Retry-After). A retry is
 	// always safe.
 	Unavailable
 	// Unauthenticated is a request that does not name its tenant or sender (401). Only HTTP handlers

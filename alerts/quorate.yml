@@ -34,7 +34,7 @@ groups:
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesetswithoutleader
 
   - alert: QuorateWritesFailing
-    # The standby of a healthy HA pair gets 503 between the elected server's scrapes, and so does a backlog over its tenant's rate.
+    # The standby of a healthy HA pair gets 503 between the elected server's scrapes, and so does a tenant over its rate.
     # The second half is for nodes of 0.5.0 and earlier, which do not count by protocol.
     expr: |
       sum by (cluster, protocol) (rate(quorate_write_requests_total{result="failed"}[5m]))

@@ -37,7 +37,7 @@ func TestARequestThatIsSurelyOverTheRateIsRefusedUnread(t *testing.T) {
 		return pack(t, v1Request(v1Series(make([]prompb.Sample, samples), "__name__", "a")))
 	}
 	require.Equal(t, http.StatusNoContent, post(h, typeV1, body(3)).Code)
-	require.Equal(t, http.StatusTooManyRequests, post(h, typeV1, body(4)).Code)
+	require.Equal(t, http.StatusServiceUnavailable, post(h, typeV1, body(4)).Code)
 	early := func(bytes int) *httptest.ResponseRecorder {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", unread{t})
 		r.Header.Set("Content-Type", typeV1)
@@ -48,7 +48,7 @@ func TestARequestThatIsSurelyOverTheRateIsRefusedUnread(t *testing.T) {
 		return w
 	}
 	w := early(len(body(4)))
-	require.Equal(t, http.StatusTooManyRequests, w.Code)
+	require.Equal(t, http.StatusServiceUnavailable, w.Code)
 	require.Equal(t, "3", w.Header().Get("Retry-After"))
 	require.Equal(t, map[string]int{"ingestion_rate": 8}, refused)
 	require.Equal(t, http.StatusNoContent, post(h, typeV1, body(1)).Code, "a smaller one fits")

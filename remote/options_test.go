@@ -191,7 +191,7 @@ func TestRatesOfATenant(t *testing.T) {
 	h := newTestHandler(t, config, a)
 	send := func(samples int) (code int, retryAfter string) {
 		w := post(h, typeV1, pack(t, v1Request(v1Series(make([]prompb.Sample, samples), "__name__", "a"))))
-		if w.Code == http.StatusTooManyRequests {
+		if w.Code == http.StatusServiceUnavailable {
 			require.Contains(t, w.Body.String(), `tenant "anonymous" is over its limit ingestion_rate of 2 per second`)
 		}
 		return w.Code, w.Header().Get("Retry-After")
@@ -203,10 +203,10 @@ func TestRatesOfATenant(t *testing.T) {
 		retry   string
 	}{
 		{0, 2, 204, ""},
-		{0, 2, 429, "1"}, // one is left
+		{0, 2, 503, "1"}, // one is left
 		{500 * time.Millisecond, 2, 204, ""},
 		{time.Hour, 9, 204, ""}, // more than the burst passes when the bucket is full
-		{time.Second, 1, 429, "3"},
+		{time.Second, 1, 503, "3"},
 		{2500 * time.Millisecond, 1, 204, ""},
 	} {
 		now = now.Add(step.after)
@@ -229,7 +229,7 @@ func TestNothingOfARequestOverTheRateIsStored(t *testing.T) {
 	}
 	body := pack(t, v1Request(series...))
 	for range 2 {
-		require.Equal(t, http.StatusTooManyRequests, post(h, typeV1, body).Code)
+		require.Equal(t, http.StatusServiceUnavailable, post(h, typeV1, body).Code)
 	}
 	require.Empty(t, a.rows)
 }

@@ -35,9 +35,6 @@ func (h *Handler) charge(tenant string, q *request) (err error) {
 	case q.admitted == due:
 		h.rates.Charge(tenant, q.options, samples)
 	default:
-		if newest > 0 && !q.ofServer {
-			h.rates.NoteAge(tenant, age)
-		}
 		err = h.rates.Take(tenant, q.options, samples, q.size)
 	}
 	if q.overRate = err != nil; !q.overRate {

@@ -36,7 +36,7 @@ func TestAnImportAndLiveWritesDoNotShareTheirRates(t *testing.T) {
 				return fmt.Sprintf("%d %s %s", w.Code, w.Header().Get("Retry-After"), w.Body)
 			}
 			overImports := `503 3 remote write: the imports of tenant "anonymous" are over its limit ` + limit + " of 0.5 per second; its other writes are counted separately\n"
-			overLive := `429 3 remote write: tenant "anonymous" is over its limit ` + limit + " of 0.5 per second\n"
+			overLive := `503 3 remote write: tenant "anonymous" is over its limit ` + limit + " of 0.5 per second\n"
 			for range 2 {
 				require.Equal(t, "204  ", send(old, quorate.ImportHeader, "1"))
 			}
@@ -44,7 +44,7 @@ func TestAnImportAndLiveWritesDoNotShareTheirRates(t *testing.T) {
 			for range 2 {
 				require.Equal(t, "204  ", send(0))
 			}
-			require.Equal(t, overLive, send(0), "an import is no backlog, which would turn this into a 503")
+			require.Equal(t, overLive, send(0))
 			require.Equal(t, overImports, send(old, quorate.ImportHeader, writepath.StoredImport))
 			require.Len(t, a.rows, 4)
 		})
@@ -60,16 +60,16 @@ func TestOnlyOldSamplesOfAnImportPassALiveRateThatIsUsedUp(t *testing.T) {
 	}{
 		"older than a minute": {[]time.Duration{time.Minute + time.Millisecond}, imported, http.StatusNoContent},
 		"a minute old":        {[]time.Duration{time.Minute}, imported, http.StatusServiceUnavailable},
-		"current":             {[]time.Duration{0}, imported, http.StatusTooManyRequests},
-		"future":              {[]time.Duration{-5 * time.Minute}, imported, http.StatusTooManyRequests},
-		"old, then current":   {[]time.Duration{10 * time.Minute, 0}, imported, http.StatusTooManyRequests},
-		"a forwarder":         {[]time.Duration{10 * time.Minute}, []string{quorate.ImportHeader, "1", quorate.ForwardedHeader, "1"}, http.StatusTooManyRequests},
-		"no header":           {[]time.Duration{10 * time.Minute}, nil, http.StatusTooManyRequests},
+		"current":             {[]time.Duration{0}, imported, http.StatusServiceUnavailable},
+		"future":              {[]time.Duration{-5 * time.Minute}, imported, http.StatusServiceUnavailable},
+		"old, then current":   {[]time.Duration{10 * time.Minute, 0}, imported, http.StatusServiceUnavailable},
+		"a forwarder":         {[]time.Duration{10 * time.Minute}, []string{quorate.ImportHeader, "1", quorate.ForwardedHeader, "1"}, http.StatusServiceUnavailable},
+		"no header":           {[]time.Duration{10 * time.Minute}, nil, http.StatusServiceUnavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newTestHandler(t, withOptions(t, "ingestion_rate", "1", "ingestion_burst_size", "1"), &recorder{})
 			require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, aged(0))).Code)
-			require.Equal(t, http.StatusTooManyRequests, post(h, typeV1, pack(t, aged(0))).Code) // from now on, without being read
+			require.Equal(t, http.StatusServiceUnavailable, post(h, typeV1, pack(t, aged(0))).Code) // from now on, without being read
 			require.Equal(t, c.want, post(h, typeV1, pack(t, aged(c.ages...)), c.header...).Code)
 		})
 	}
@@ -92,6 +92,6 @@ func TestCurrentSamplesOfAnImportInMessagesMeetTheLiveRate(t *testing.T) {
 	require.Equal(t, 5*time.Second+1, over.RetryAfter, "all its samples count")
 
 	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, aged(0))).Code)
-	require.Equal(t, quorate.Limited, quorate.KindOf(store(first, 0)))
+	require.Equal(t, quorate.Unavailable, quorate.KindOf(store(first, 0)))
 	require.Len(t, a.rows, 6)
 }

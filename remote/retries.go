@@ -24,7 +24,7 @@ func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
 	if h.config.Retry == nil || errors.Is(err, haclaim.ErrStandby) {
 		return
 	}
-	if code := status(err); code == http.StatusTooManyRequests || code >= http.StatusInternalServerError {
+	if status(err) >= http.StatusInternalServerError {
 		backlog, _ := errors.AsType[shedBacklogError](err)
 		h.config.Retry(ctx, tenant, backlog.sample)
 	}

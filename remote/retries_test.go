@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
@@ -23,7 +24,7 @@ func TestOnlyRequestsThatSendersRepeatAreReported(t *testing.T) {
 		"invalid":     {quorate.Errorf(quorate.Invalid, "no name"), false},
 		"a standby":   {fmt.Errorf("wait: %w", haclaim.ErrStandby), false},
 		"no memory":   {errNoBudget, true},
-		"over a rate": {quorate.Errorf(quorate.Limited, "too fast"), true},
+		"over a rate": {&quorate.Error{Kind: quorate.Unavailable, Err: new(limits.Exceeded)}, true},
 		"a timeout":   {context.DeadlineExceeded, true},
 	} {
 		t.Run(name, func(t *testing.T) {

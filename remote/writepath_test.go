@@ -120,7 +120,7 @@ func TestTheRatesAdmitARequestAsAWhole(t *testing.T) {
 	_, err = writepath.StoreSeries(t.Context(), h, "acme", numberedSeries(6000))
 	var limited *quorate.Error
 	require.ErrorAs(t, err, &limited)
-	require.Equal(t, quorate.Limited, limited.Kind)
+	require.Equal(t, quorate.Unavailable, limited.Kind)
 	require.Equal(t, 6*time.Second, limited.RetryAfter.Round(time.Millisecond), "all samples of the first request count")
 	require.Len(t, a.rows, 6000, "nothing of the second request is stored")
 
@@ -141,13 +141,13 @@ func TestAStreamCannotEscapeTheRates(t *testing.T) {
 		"a fast stream":         {true, 0, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, config := &recorder{}, withOptions(t, "ingestion_rate", "1")
+			a, config := &recorder{}, withOptions(t, "ingestion_rate", "1", "ingestion_burst_size", "10")
 			now := config.Now()
 			config.Now, config.MaxDecodedBytes = func() time.Time { return now }, 5*int64(len(message.Body))
 			request := begin(t, newTestHandler(t, config, a), writepath.Sender{Tenant: "acme", Stream: tc.stream})
 			for range 10 {
 				if _, err := request.Store(t.Context(), message); err != nil {
-					require.Equal(t, quorate.Limited, quorate.KindOf(err))
+					require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
 				}
 				now = now.Add(tc.pause)
 			}

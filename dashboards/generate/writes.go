@@ -3,7 +3,7 @@ package main
 func writes() board {
 	return board{uid: "quorate-writes", title: "Quorate / Writes", about: "The way of samples from a request to the log of their shard.", rows: []row{
 		{"Requests", []panel{
-			graph("Answers", "reqps", "Write requests by status code. Normal is 204. 429 is a tenant over its rate, 400 has samples that break a rule, and 503 is retried.",
+			graph("Answers", "reqps", "Write requests by status code. Normal is 204. 400 has samples that break a rule. 503 is retried, and need not be a fault: a tenant over its rate gets it too.",
 				query{"{{code}}", `sum by (code) (rate(quorate_remote_write_requests_total{$nodes}[$__rate_interval]))`}).stack(),
 			graph("Latency", "s", "Time from a request's headers to its answer. Normal is a 99th percentile below half a second.",
 				quantiles("quorate_remote_write_duration_seconds")...).limits(0.5, 5),

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
 // response is the one wrapper that the node puts around the response to a request.
@@ -92,7 +93,7 @@ func (t *routeTable) timed(next http.Handler, took func(time.Duration)) http.Han
 		start, answer := time.Now(), responseOf(w)
 		next.ServeHTTP(answer, r)
 		took(time.Since(start))
-		if answer.code >= http.StatusInternalServerError {
+		if answer.code >= http.StatusInternalServerError && !writepath.IsDeferred(r.Context()) {
 			t.vitals.Failed()
 		}
 	})

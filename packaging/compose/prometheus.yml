@@ -10,4 +10,3 @@ scrape_configs:
 remote_write:
 - url: http://quorate:9240/api/v1/write
   send_native_histograms: true
-  queue_config: {retry_on_http_429: true}

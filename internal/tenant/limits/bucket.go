@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// burstSeconds is the default burst, in seconds at the limit's rate.
-	burstSeconds = 10
+	// burstSeconds is the default burst, in seconds at the limit's rate. By default, Prometheus scrapes once a minute.
+	burstSeconds = 60
 	// idleParts is the part of a rate that all nodes have together without any demand. It
 	// fills the buckets of nodes that a tenant does not use, for when its senders move.
 	idleParts = 0.05

@@ -10,7 +10,6 @@ import "github.com/quorate/quorate"
 func importsOf(tenant string) string { return tenant + "/imports" }
 
 // TakeImport is Take for a request of an import. It neither affects nor depends on the tenant's other requests.
-// Its error is always of kind Unavailable, because an import can wait and must lose nothing.
 func (r *Rates) TakeImport(tenant string, l *Limits, samples int) error {
 	if !l.HasRates() {
 		return nil

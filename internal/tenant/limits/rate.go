@@ -32,7 +32,6 @@ func NewRates(now func() time.Time) *Rates {
 type buckets struct {
 	samples, requests bucket
 	last              refusal
-	backlog           backlog
 }
 
 // refusal is the last refused request. Until its time, those of at least its size would be
@@ -89,8 +88,8 @@ func (r *Rates) Early(tenant string, l *Limits, bytes int64) (samples int, err e
 }
 
 // Take takes a request with a number of samples, and a size as for Early, from a tenant's
-// rates. If one is exceeded, it takes nothing and returns an error of kind Limited, or
-// Unavailable if the tenant's options say so or it has a backlog. The error has the time after which a retry
+// rates. If one is exceeded, it takes nothing and returns an error with the cause Exceeded. Its kind is
+// Unavailable, because Prometheus drops samples after a 429. It has the time after which a retry
 // will succeed, unless the tenant sends more elsewhere by then.
 func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
 	if !l.HasRates() {
@@ -104,11 +103,7 @@ func (r *Rates) Take(tenant string, l *Limits, samples int, bytes int64) error {
 	if over == nil {
 		return nil
 	}
-	kind := quorate.Limited
-	if b.backlog.limited = true; l.OverloadStatus || b.backlog.wantsRetries(now) {
-		kind = quorate.Unavailable
-	}
-	err := &quorate.Error{Kind: kind, RetryAfter: wait, Err: over}
+	err := &quorate.Error{Kind: quorate.Unavailable, RetryAfter: wait, Err: over}
 	if bytes > 0 {
 		b.last = refusal{err, l, bytes, samples, now.Add(wait - 1)} // wait is rounded up
 	}

@@ -35,7 +35,7 @@ type cluster struct {
 
 func newCluster(t *testing.T, nodes int) *cluster {
 	t.Helper()
-	c := &cluster{t: t, start: time.Unix(1000, 0), limits: &limits.Limits{IngestionRate: rate}}
+	c := &cluster{t: t, start: time.Unix(1000, 0), limits: &limits.Limits{IngestionRate: rate, IngestionBurst: burst}}
 	c.now = c.start
 	clock := func() time.Time { return c.now }
 	c.beats = &metasvc.Heartbeats{Now: clock}
@@ -84,7 +84,7 @@ func (c *cluster) send(node, samples int) time.Duration {
 	}
 	c.refused++
 	var refusal *quorate.Error
-	if !errors.As(err, &refusal) || refusal.Kind != quorate.Limited || refusal.RetryAfter <= 0 {
+	if !errors.As(err, &refusal) || refusal.Kind != quorate.Unavailable || refusal.RetryAfter <= 0 {
 		c.t.Fatalf("a request is refused with %v", err)
 	}
 	return refusal.RetryAfter
@@ -289,5 +289,19 @@ func TestALimitThatIsAddedBeginsWithItsBurst(t *testing.T) {
 	c.limits = &limits.Limits{IngestionRate: rate}
 	if wait := c.send(0, burst/2); wait != 0 {
 		t.Errorf("the first request must wait for %v", wait)
+	}
+}
+
+func TestTheDefaultBurstHoldsTheScrapeOfAMinute(t *testing.T) {
+	c := newCluster(t, 3)
+	c.limits = &limits.Limits{IngestionRate: rate, RequestRate: 5}
+	for range 10 {
+		for range 57 * rate / 2000 {
+			c.send(0, 2000)
+		}
+		c.pass(time.Minute, func() {})
+	}
+	if c.refused > 0 {
+		t.Errorf("%d requests of a tenant at 95%% of its rates were rejected", c.refused)
 	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Deferral tells an intended 503 from a failure, in whatever format the sender gets it. The standby of
-// an HA pair and a backlog over its tenant's rate are deferred: they should send their samples later.
+// an HA pair and a sender over its tenant's rate are deferred: they should send their samples later.
 type Deferral struct{ deferred atomic.Bool }
 
 type deferralKey struct{}
@@ -22,6 +22,12 @@ func MarkDeferred(ctx context.Context) {
 	if d, ok := ctx.Value(deferralKey{}).(*Deferral); ok {
 		d.deferred.Store(true)
 	}
+}
+
+// IsDeferred reports whether MarkDeferred was called for the request with this context.
+func IsDeferred(ctx context.Context) bool {
+	d, ok := ctx.Value(deferralKey{}).(*Deferral)
+	return ok && d.Deferred()
 }
 
 // Deferred reports whether MarkDeferred was called.
