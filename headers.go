@@ -4,9 +4,8 @@ package quorate
 // deletions. Tools that use several listeners compare it before they delete anything.
 const ClusterHeader = "X-Quorate-Cluster"
 
-// ImportHeader marks a write request as an import of old data. `quorate import` sets it. If there
-// is no room for the data yet, such a request gets a 503 with Retry-After, so that it is sent
-// again. Without the header, it would get a 400 so that the sender continues. HA deduplication
+// ImportHeader marks a write request as an import of old data. `quorate import` sets it. Such a
+// request gets a 503 for as long as there is no room for the data, and never a 400. HA deduplication
 // drops nothing of an import. With the value "stored", it keeps the replica label too.
 // Imports without a sample of the last minute are counted separately against the tenant's rates.
 const ImportHeader = "X-Quorate-Import"
@@ -15,3 +14,6 @@ const ImportHeader = "X-Quorate-Import"
 // has a forwarder too, the samples that it already has are left out, so that none goes round in a
 // circle.
 const ForwardedHeader = "X-Quorate-Forwarded"
+
+// RemoteWriteVersionHeader is the header that each sender of remote write must set.
+const RemoteWriteVersionHeader = "X-Prometheus-Remote-Write-Version"

@@ -95,7 +95,7 @@ func (c *Client) createTenant(ctx context.Context, name string) error {
 	}
 	policy := m.PolicyNamed(c.cfg.DefaultPolicy)
 	if policy == nil {
-		return quorate.Errorf(quorate.Unavailable, "tenant %q: policy %q does not exist yet", name, c.cfg.DefaultPolicy)
+		return quorate.Errorf(quorate.Unavailable, "the cluster is still starting, and needs no action; retry in a few seconds")
 	}
 	var tenants int
 	var index uint64

@@ -189,7 +189,7 @@ func (a *admission) wait(ctx context.Context, bytes int64) error {
 	d := a.demand()
 	turn, err := h.queues.running[a.class].Take(ctx, d.Tenant)
 	if err != nil {
-		return a.shed(ctx, "this one was not admitted within "+timeout.String())
+		return a.shed(ctx, "this one was not admitted in time")
 	}
 	a.start(turn, d)
 	return nil

@@ -144,7 +144,7 @@ func TestARequestThatWaitsTooLongIsToldToRetry(t *testing.T) {
 		require.InDelta(t, exampleTime, told.Load(), 1000, "rules must know which samples are still to come")
 		require.Equal(t, http.StatusServiceUnavailable, w.Code)
 		require.Equal(t, "1", w.Header().Get("Retry-After"))
-		require.Contains(t, w.Body.String(), "overloaded with backlog requests: this one was not admitted within 4s")
+		require.Contains(t, w.Body.String(), "overloaded with backlog requests: this one was not admitted in time")
 		h.finish(t)
 	})
 }

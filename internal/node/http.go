@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/remote"
 )
 
 // listeners are the two HTTP listeners. Each is nil until it is bound.
@@ -28,17 +29,18 @@ func (l *listeners) bind(ctx context.Context, s *config.Config, live *config.Liv
 	if err != nil {
 		return fmt.Errorf("connections: %w", err)
 	}
+	if l.writes, err = newWriteResults(o.Registry, o.Now); err != nil {
+		return fmt.Errorf("register the metrics of writes: %w", err)
+	}
 	if l.public, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "http.listen", Address: s.HTTP.Listen, WebConfigFile: s.HTTP.WebConfigFile, Hosts: config.Split(s.HTTP.AllowedHosts),
+		WrongHost: l.writes.noteWrongHost, Wrap: new(remote.Pacer).Pace,
 		AuthenticateProbes: s.HTTP.AuthenticateProbes, Identify: func(r *http.Request) error { return l.access.Identify(r) }, Ready: l.status.ready, Connections: connections, Logger: o.Logger,
 	}); err != nil {
 		return err
 	}
 	if l.access, err = l.newAccess(s, live, o, metadata); err != nil {
 		return fmt.Errorf("access control: %w", err)
-	}
-	if l.writes, err = newWriteResults(o.Registry); err != nil {
-		return fmt.Errorf("register the metrics of writes: %w", err)
 	}
 	if l.admin, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "admin.listen", Address: s.Admin.Listen, Hosts: config.Split(s.Admin.AllowedHosts), Private: true,

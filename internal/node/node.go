@@ -271,7 +271,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 	own := &reporter{
 		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, links: n.member.links, replicas: n.replicas, open: n.open, series: n.series,
 		archive: n.archive, rules: n.rules, forwarders: n.forwarders, pairs: n.pairs, vitals: n.vitals,
-		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(), certificates: n.certificates(),
+		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(), writes: n.listeners.writes, certificates: n.certificates(),
 	}
 	return admin.New(admin.Config{
 		Reader: n.data.Reader, Retentions: n.retentionReports(), MultiTenant: n.settings.MultiTenancy.Enabled,

@@ -44,6 +44,7 @@ type reporter struct {
 	vitals     *vitals.Recorder
 	reloads    *reloadMetrics
 	tokens     *access.LiveFile
+	writes     writeResults
 
 	certificates certificates
 }
@@ -70,6 +71,7 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 	r.Capacity = capacityReport(p.open, p.meta)
 	p.certificates.report(&r)
 	p.reportTokens(&r)
+	r.Denied = p.writes.denied()
 	return r
 }
 

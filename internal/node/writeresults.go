@@ -2,10 +2,14 @@ package node
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/ops/problems"
+	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
 
@@ -21,14 +25,18 @@ const (
 
 // writeResults counts write requests by the answer that their sender gets. Unlike the metrics of
 // remote.Handler, it also sees those that fail before their samples reach the write path.
-type writeResults struct{ requests *prometheus.CounterVec }
+type writeResults struct {
+	requests *prometheus.CounterVec
+	denials  *usage.Denials
+	now      func() time.Time
+}
 
-func newWriteResults(r prometheus.Registerer) (writeResults, error) {
+func newWriteResults(r prometheus.Registerer, now func() time.Time) (writeResults, error) {
 	set := new(instruments.Set)
 	requests := set.CounterVec("quorate_write_requests_total",
 		"Write requests by protocol (remote_write, otlp, influx, import) and result: accepted (2xx), rejected (4xx), deferred (an intended 503, as for an HA standby) or failed (any other 5xx).",
 		"protocol", "result")
-	return writeResults{requests}, instruments.Register(r, *set...)
+	return writeResults{requests, new(usage.Denials), now}, instruments.Register(r, *set...)
 }
 
 // counted counts the requests of a handler. All results start at 0, so that a rate shows the first failure.
@@ -46,10 +54,27 @@ func (c writeResults) counted(protocol writeProtocol, next http.Handler) http.Ha
 			accepted.Inc()
 		case answer.code < http.StatusInternalServerError:
 			rejected.Inc()
+			c.denials.Note(c.now(), r.RemoteAddr, answer.code)
 		case deferral.Deferred():
 			deferred.Inc()
 		default:
 			failed.Inc()
 		}
 	})
+}
+
+// noteWrongHost notes a request that http.allowed_hosts has rejected. It has reached no route, so only
+// remote write is known as a write.
+func (c writeResults) noteWrongHost(r *http.Request) {
+	if r.Header.Get(quorate.RemoteWriteVersionHeader) != "" {
+		c.denials.Note(c.now(), r.RemoteAddr, http.StatusForbidden)
+	}
+}
+
+// denied returns the clients whose writes have lately got a 401 or 403.
+func (c writeResults) denied() (list []problems.Denial) {
+	for _, d := range c.denials.List(c.now()) {
+		list = append(list, problems.Denial(d))
+	}
+	return list
 }

@@ -27,7 +27,7 @@ type WriteRequest struct {
 	Metadata   []Metadata
 
 	// Backfill reports that the sender imports old data. If there is no room for the
-	// data yet, it sends them again and does not hold up fresh samples.
+	// data yet, it sends them again for any time, and holds up no fresh samples.
 	Backfill bool
 	// Import says how the samples are compared with the stored ones.
 	Import Import

@@ -71,6 +71,13 @@ func SetRetryAfter(h http.Header, kind quorate.ErrorKind, err error, usual time.
 	h.Set("Retry-After", strconv.FormatInt(int64((after+time.Second-1)/time.Second), 10))
 }
 
+// RaiseRetryAfter makes the Retry-After header at least a time of whole seconds.
+func RaiseRetryAfter(h http.Header, least time.Duration) {
+	if RetryAfter(h, least) < least {
+		h.Set("Retry-After", strconv.Itoa(int(least/time.Second)))
+	}
+}
+
 // RetryAfter reads the Retry-After header: seconds or a date (RFC 9110, 10.2.3). It returns at
 // most limit, and 0 for anything else.
 func RetryAfter(h http.Header, limit time.Duration) time.Duration {

@@ -60,7 +60,11 @@ type Config struct {
 	// Hosts are the allowed names in the Host header besides IP addresses and
 	// localhost; "*.example.com" matches all names below it. If it is empty, all are
 	// allowed, unless the server is Private.
-	Hosts  []string
+	Hosts []string
+	// WrongHost is told of each request that gets a 403 for its Host header. It may be nil.
+	WrongHost func(*http.Request)
+	// Wrap returns the handler that takes all requests in place of the Server's own, also during a start. It may be nil.
+	Wrap   func(http.Handler) http.Handler
 	Logger *slog.Logger
 }
 
@@ -110,7 +114,7 @@ func newServer(socket net.Listener, config Config, file *webFile) *Server {
 		s.hosts.names = append(s.hosts.names, strings.ToLower(name))
 	}
 	s.server = &http.Server{
-		Handler:           http.HandlerFunc(s.serveAny),
+		Handler:           s.outermost(),
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
@@ -186,6 +190,13 @@ func (s *Server) Serve(ctx context.Context) error {
 	return fmt.Errorf("%s: serve on %s: %w", s.config.Name, s.Address(), err)
 }
 
+func (s *Server) outermost() http.Handler {
+	if s.config.Wrap == nil {
+		return http.HandlerFunc(s.serveAny)
+	}
+	return s.config.Wrap(http.HandlerFunc(s.serveAny))
+}
+
 // serveAny handles what does not depend on the sender.
 func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 	r = cleaned(r)
@@ -214,10 +225,13 @@ func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "all connections that the limit of open files allows are busy; retry later"))
 		return
 	case !s.hosts.allow(r.Host):
+		if s.config.WrongHost != nil {
+			s.config.WrongHost(r)
+		}
 		httperror.Write(w, http.StatusForbidden, "forbidden", fmt.Sprintf("Host header %q is not allowed; add the name to the server's setting %s", r.Host, s.hostsSetting()))
 		return
 	}
-	if err := s.web.admit(w); err != nil {
+	if err := s.web.admit(w, r); err != nil {
 		httperror.Refuse(w, err)
 		return
 	}

@@ -132,9 +132,13 @@ func (f *webFile) rereadLocked() (*webSettings, error) {
 }
 
 // admit applies the file's rate limit and adds its headers to the response.
-func (f *webFile) admit(w http.ResponseWriter) error {
+func (f *webFile) admit(w http.ResponseWriter, r *http.Request) error {
 	if f.limiter != nil && !f.limiter.Allow() {
-		return quorate.Errorf(quorate.Limited, "rate_limit of the web configuration file is exceeded")
+		kind := quorate.Limited
+		if r.Header.Get(quorate.RemoteWriteVersionHeader) != "" { // Prometheus drops samples after a 429
+			kind = quorate.Unavailable
+		}
+		return quorate.Errorf(kind, "rate_limit of the web configuration file is exceeded")
 	}
 	for name, value := range f.settings().HTTP.Headers {
 		w.Header().Set(name, value)

@@ -79,11 +79,12 @@ func TestAnInvalidWebConfigurationPreventsTheStart(t *testing.T) {
 func TestHeadersAndRateLimitOfTheWebConfiguration(t *testing.T) {
 	s := serve(t, Config{WebConfigFile: webConfig(t, grafana+"http_server_config: {headers: {X-Frame-Options: deny}}\nrate_limit: {burst: 2, interval: 1h}\n")}, echo())
 	var got []int
-	for range 3 {
+	for _, remoteWrite := range []string{"", "", "", "0.1.0"} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.Address()+"/api/query", http.NoBody)
 		if err != nil {
 			t.Fatal(err)
 		}
+		r.Header.Set("X-Prometheus-Remote-Write-Version", remoteWrite)
 		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
@@ -94,7 +95,7 @@ func TestHeadersAndRateLimitOfTheWebConfiguration(t *testing.T) {
 			t.Errorf("the headers are %v", answer.Header)
 		}
 	}
-	if !slices.Equal(got, []int{200, 200, 429}) {
+	if !slices.Equal(got, []int{200, 200, 429, 503}) {
 		t.Errorf("with a burst of 2, the answers are %v", got)
 	}
 }
@@ -108,10 +109,10 @@ func BenchmarkWebSettings(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	w := httptest.NewRecorder()
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := f.admit(w); err != nil {
+		if err := f.admit(w, r); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -180,6 +180,7 @@ func Find(p Picture) (list []Problem, short int) {
 	f.retentionEffects()
 	f.tenants()
 	f.tokens()
+	f.denials()
 	f.pairs()
 	return sorted(f.list), f.short
 }

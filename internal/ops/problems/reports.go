@@ -40,6 +40,8 @@ type Report struct {
 	Pairs map[quorate.TenantID]PairWarning `json:"pairs,omitempty"`
 	// Tokens is the tokens file that is in effect.
 	Tokens TokensFile `json:"tokens,omitzero"`
+	// Denied are the clients whose writes have lately got a 401 or 403.
+	Denied []Denial `json:"denied,omitempty"`
 	// Unserved are samples on the node's disk that no query finds.
 	Unserved *Unserved `json:"unserved,omitempty"`
 	// Held are the sets whose replica on the node neither votes nor counts, and why.

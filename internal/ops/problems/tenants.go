@@ -86,7 +86,7 @@ func (f *finder) refused(t Tenant, r Refused) Problem {
 		ID: fmt.Sprintf("%s%d/%s", excessPrefix, t.ID, r.Limit), Level: Attention, Tenant: t.Name, TenantID: t.ID, Since: r.Since, What: "Samples",
 		Todo: "Send less, or raise the limit, for example to twice its value.", Command: raise(t, r.Limit, r.Value),
 	}
-	unit, lost := " a second", "Senders that do not repeat them lose them."
+	unit, lost := " a second", "Their senders must repeat them, and fall behind."
 	if r.ofSeries() {
 		p.What, unit, lost = "New series", "", "Known series go on."
 	}

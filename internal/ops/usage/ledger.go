@@ -62,17 +62,25 @@ func (m *Meter) book(tenant quorate.TenantID, e ledger.Entry, limit float64) {
 		at, a.lines = len(a.lines), append(a.lines, &line{Line: Line{Outcome: e.Reason.Outcome(), Reason: e.Reason}})
 	}
 	l := a.lines[at]
-	if now.Sub(l.Last) > MaxPause && now.After(l.Until) {
+	l.add(now, e.Samples)
+	l.Limit, l.Example = limit, e.Example
+}
+
+// add counts an arrival, which continues the newest run or begins one.
+func (l *line) add(now time.Time, samples int) {
+	if l.isOver(now) {
 		l.Since, l.Bursts = now, 0
 	}
-	if l.samples.add(now, float64(e.Samples)) {
+	if l.samples.add(now, float64(samples)) {
 		l.Bursts, l.pause = l.Bursts+1, now.Sub(l.Last)
 	}
 	if l.Until = now.Add(minSilence); l.pause <= maxJobPause {
 		l.Until = l.Until.Add(2 * l.pause)
 	}
-	l.Last, l.Limit, l.Example = now, limit, e.Example
+	l.Last = now
 }
+
+func (l *line) isOver(now time.Time) bool { return now.Sub(l.Last) > MaxPause && now.After(l.Until) }
 
 func (l *line) read(now time.Time) Line {
 	read, amount := l.Line, l.samples.read(now)

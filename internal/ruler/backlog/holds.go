@@ -11,8 +11,10 @@ const (
 	// minOutage is the shortest interruption that counts. Senders bridge a shorter one at once.
 	minOutage = 3 * time.Second
 	// maxBackoff is the longest pause of a sender between two attempts, with some slack. That of
-	// vmagent is a minute plus a tenth, and that of Prometheus 5 s.
+	// vmagent is a minute plus a tenth.
 	maxBackoff = 75 * time.Second
+	// outagePause is for how long remote.Pacer makes Prometheus pause after a failed write, with some slack.
+	outagePause = 13 * time.Second
 	// batchDelay is the age up to which an arriving sample is no backlog. Prometheus batches for 5 s.
 	batchDelay = 10 * time.Second
 	// MaxSilence is how long a sender may pause while it delivers a backlog without errors.
@@ -120,7 +122,7 @@ func (s *senders) failed(now, oldest time.Time) {
 	s.interrupted.ended = now
 	s.caughtUp = later(s.caughtUp, until.Add(catchUp(max(lasted, minOutage))))
 	if age >= minOutage {
-		s.add(hold{from: oldest, until: until})
+		s.add(hold{from: oldest, until: later(until, now.Add(outagePause))})
 	}
 }
 

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"crypto/x509"
 	"iter"
 	"net/http"
@@ -106,10 +107,7 @@ func (c *Control) identify(r *http.Request) (sender, error) {
 	}
 	users := c.config.Users()
 	if user, password, given := passwordOf(r); given && len(users) > 0 {
-		if !c.passwords.match(r.Context(), users, user, password) {
-			return sender{}, refuse(quorate.Unauthenticated, reasonPassword, "the user or the password is wrong")
-		}
-		return sender{kind: "user", name: user}, nil
+		return c.ofPassword(r.Context(), users, user, password)
 	}
 	var from sender
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
@@ -135,6 +133,16 @@ func unknownCredential(r *http.Request) error {
 		return refuse(quorate.Unauthenticated, reasonUnknown, "the credential is no token of this server: those begin with %s", SecretPrefix)
 	}
 	return refuse(quorate.Unauthenticated, reasonMissing, "a credential is missing: send a token, as bearer token or as password of any user")
+}
+
+func (c *Control) ofPassword(ctx context.Context, users map[string]string, user, password string) (sender, error) {
+	if c.passwords.match(ctx, users, user, password) {
+		return sender{kind: "user", name: user}, nil
+	}
+	if ctx.Err() != nil { // it may be right, and Prometheus drops samples after a 401
+		return sender{}, quorate.Errorf(quorate.Unavailable, "the password was not checked in time: %w", context.Cause(ctx))
+	}
+	return sender{}, refuse(quorate.Unauthenticated, reasonPassword, "the user or the password is wrong")
 }
 
 func (c *Control) ofSecret(secret string) (sender, error) {

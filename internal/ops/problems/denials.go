@@ -1,0 +1,85 @@
+package problems
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Denial describes the writes of one client that get a 401 or 403 from a node.
+type Denial struct {
+	// Client is its address. It is zero for the clients that the node does not tell apart.
+	Client netip.Addr `json:"client,omitzero"`
+	Status int        `json:"status"`
+	// Bursts is how often writes were denied from Since to Last.
+	Bursts int       `json:"bursts"`
+	Since  time.Time `json:"since"`
+	Last   time.Time `json:"last"`
+}
+
+// namedClients is the number of addresses that a problem lists.
+const namedClients = 5
+
+// denials adds a problem for each status that some client's writes keep getting.
+func (f *finder) denials() {
+	for status, todo := range map[int]string{
+		http.StatusUnauthorized: "Give the sender a valid token or password, and the tenant's header if that is required.",
+		http.StatusForbidden:    "Give the sender a token with the scope write for its tenant, and check http.allowed_hosts.",
+	} {
+		p := Problem{
+			ID: fmt.Sprintf("denied/%d", status), Level: Attention, What: fmt.Sprintf("Writes keep getting a %d (%s)", status, http.StatusText(status)),
+			Todo: todo + " The sender's log has the reason. Stop a sender that should not write.", Command: "quorate ctl tokens list", Since: f.Now,
+		}
+		var clients []string
+		for client, d := range f.deniedClients(status) {
+			if d.Bursts < lastingBursts || d.Last.Sub(d.Since) < lastingFor {
+				continue
+			}
+			if d.Since.Before(p.Since) {
+				p.Since = d.Since
+			}
+			clients = append(clients, clientName(client))
+		}
+		if len(clients) == 0 {
+			continue
+		}
+		slices.Sort(clients)
+		if more := len(clients) - namedClients; more > 0 {
+			clients = append(clients[:namedClients], fmt.Sprintf("%d more", more))
+		}
+		p.Effect = "Prometheus drops the samples of such writes. They come from " + strings.Join(clients, ", ") + "."
+		f.add(p)
+	}
+}
+
+// deniedClients joins what all nodes say about a status, since a balancer spreads a client's writes over them.
+func (f *finder) deniedClients(status int) map[netip.Addr]Denial {
+	joined := make(map[netip.Addr]Denial)
+	for _, r := range f.Reports {
+		for _, d := range r.Denied {
+			if d.Status != status {
+				continue
+			}
+			other, known := joined[d.Client]
+			d.Bursts += other.Bursts
+			if known && other.Since.Before(d.Since) {
+				d.Since = other.Since
+			}
+			if other.Last.After(d.Last) {
+				d.Last = other.Last
+			}
+			joined[d.Client] = d
+		}
+	}
+	return joined
+}
+
+func clientName(client netip.Addr) string {
+	if !client.IsValid() {
+		return "many addresses"
+	}
+	return client.String()
+}
