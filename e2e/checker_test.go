@@ -73,8 +73,12 @@ func lossOfAll(promised period) loss { return loss{period: promised, end: math.M
 
 // covers tells whether the loss explains a miss of a sample of some time.
 func (l loss) covers(id sampleID, m *miss, ts int64) bool {
-	return ts >= l.start && ts < l.end && !m.promise.to.Before(l.from) && !m.promise.from.After(l.to) && m.at.After(l.to) &&
-		(l.series == nil || l.series(id))
+	return l.includes(ts, m.promise) && m.at.After(l.to) && (l.series == nil || l.series(id))
+}
+
+// includes tells whether the loss includes samples of some time that were promised in a period.
+func (l loss) includes(ts int64, promised period) bool {
+	return ts >= l.start && ts < l.end && !promised.to.Before(l.from) && !promised.from.After(l.to)
 }
 
 // readBack is what a checker has found. A wrong sample counts once, however often it is read.

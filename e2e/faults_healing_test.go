@@ -21,6 +21,7 @@ func (r *trial) heal() {
 	r.note("all right")
 	r.stopReaders()
 	r.checker.narrow(r.harm.excused...)
+	r.plain.excused = append(r.plain.excused, r.harm.excused...)
 	r.startReaders()
 	r.checkPromises(o.at, since)
 	r.note("that is true")

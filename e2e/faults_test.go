@@ -69,6 +69,7 @@ type trial struct {
 	archive     *volume
 	load        *load   // of the present
 	past        *writer // of past days
+	plain       *plainSender
 	checker     *checker
 	stopReaders func()
 	// wholeAt is a time before which all promised samples are on all their replicas, and in the archive.
@@ -96,16 +97,22 @@ func TestFaults(t *testing.T) {
 		t.Fatalf("no fault matches %q", only)
 	}
 
+	prometheus, promtool := buildPrometheus(t) // before the cluster runs, which a build would starve
+	t.Setenv("QUORATE_PROMETHEUS", prometheus)
+	t.Setenv("QUORATE_PROMTOOL", promtool)
+
 	r := newTrial(t, binary, seed)
 	t.Logf("seed %d; logs in %s", seed, r.folder)
 	table := newTable(seed, faults)
 	defer r.conclude(table)
+	r.startPrometheus()
 	r.undergo(fault{"no fault", "a sealed day and a cold day are written", (*trial).writeFirstDays})
 	cards := deck{faults: faults, random: rand.New(rand.NewPCG(seed, 0))}
 	for round := 0; ; round++ {
 		for _, f := range cards.round() {
 			if round >= rounds && time.Since(table.began) >= duration {
 				r.readFromAll(0)
+				r.checkPrometheus()
 				return
 			}
 			table.add(f.kind, r, func() { r.undergo(f) })
@@ -261,6 +268,8 @@ func (r *trial) readFromAll(from int64) {
 }
 
 func (r *trial) awaitEqual() {
+	r.plain.balancer.closed.Store(true)
+	defer r.plain.balancer.closed.Store(false)
 	r.await("the replicas to be equal", func() error {
 		_, err := r.compareReplicas(r.t, faultReplicas)
 		r.expect(!errors.Is(err, errDiverged), "%v", err)

@@ -64,8 +64,12 @@ func differentSamples(want, got seriesSamples) []string {
 // readSamples reads series by remote read, with the response type it insists on.
 func readSamples(t *testing.T, base string, kind prompb.ReadRequest_ResponseType, from, to int64, matchers ...*labels.Matcher) seriesSamples {
 	t.Helper()
+	return samplesOf(t, base, remoteRead(t, base, "", kind, from, to, matchers...))
+}
+
+func samplesOf(t *testing.T, base string, set storage.SeriesSet) seriesSamples {
+	t.Helper()
 	result := seriesSamples{}
-	set := remoteRead(t, base, "", kind, from, to, matchers...)
 	for set.Next() {
 		series := set.At()
 		name := series.Labels().String()
