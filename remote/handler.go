@@ -242,6 +242,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
 	q.imported, q.marks = isImport(r.Header), writepath.KeepsMarks(ctx)
+	q.Import = importOf(r.Header)
 	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
 		options = withoutPairs(options)
 	}
@@ -253,6 +254,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	}
 	o := h.conclude(r.Context(), name, q)
 	o.vmagent = r.Header.Get(vmagentHeader) != ""
+	announceKeptOut(w.Header(), q)
 	return o
 }
 
@@ -275,15 +277,18 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if q.refusals.refused.rows > 0 {
 		refused = q.refusals.refused.at
 	}
-	merged, lost := q.merges.warning(q.confinement != nil), warnOfConflicts(&q.tally)
-	// Senders log errors, and no headers.
-	if err = judge(result, err, &q.refusals); err != nil && lost != "" {
+	merged, lost, omitted := q.merges.warning(q.confinement != nil), warnOfConflicts(&q.tally), warn(result, &q.refusals)
+	err = judge(result, err, &q.refusals)
+	switch {
+	case q.Import != wire.NoImport: // the Appender has rejected its different values
+		err, lost, omitted = failOmissions(err, omitted), "", ""
+	case err != nil && lost != "": // senders log errors, and no headers
 		err = fmt.Errorf("%w; also, %s", err, lost)
 	}
 	if merged != "" && q.tally.Of(ledger.Conflict).Samples > 0 {
 		err = fmt.Errorf("%w; %s", err, merged)
 	}
-	warning := cmp.Or(q.warning, merged, lost, warn(result, &q.refusals), q.extra.warning)
+	warning := cmp.Or(q.warning, merged, lost, omitted, q.extra.warning)
 	return outcome{version: q.version, result: result, err: err, refused: refused, warning: warning}
 }
 

@@ -186,8 +186,11 @@ func (s *screen) fateOf(t int64) fate {
 	return stays
 }
 
-// keepsExemplar reports whether an exemplar of the current series stays. It never causes an error.
+// keepsExemplar reports whether an exemplar of the current series stays. Only an import fails for it.
 func (s *screen) keepsExemplar(t int64) bool {
+	if s.Import != wire.NoImport && !s.dropped && s.outOfBounds(t) {
+		s.refusals.omit(refusedExemplar, func() string { return "exemplar of series " + s.describe(s.messages[s.at]) + ": " + s.boundOf(t) })
+	}
 	return !s.dropped && !s.outOfBounds(t) && (s.verdict == nil || s.verdict.Err == nil && s.keeps(t))
 }
 

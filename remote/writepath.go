@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/wire"
 )
 
 // sending is a request whose messages come from within the server. It implements
@@ -106,6 +107,10 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill, q.starts, q.marks = v, &held, -1, s.from.Backfill, m.Starts, m.Starts
 	q.admitted, q.imported, q.ofServer = s.account, s.from.Import, s.from.Address == ""
+	q.Import = wire.NoImport
+	if s.from.Stream {
+		q.Import = wire.ImportOfLines
+	}
 	q.source, q.extra = m.Source, h.hasher.extraLabels(m.Extra)
 	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.listRejected()

@@ -25,7 +25,7 @@ type importCommand struct {
 	To              *instant `name:"to" placeholder:"TIME" help:"Import samples before this time."`
 	SourceTenant    string   `name:"source-tenant" placeholder:"NAME" help:"The tenant to read from a bucket, a server or Quorate's own files, if it has another name there than --tenant."`
 	AddLabel        []string `name:"add-label" sep:"none" placeholder:"NAME=VALUE" help:"Add this label to series that lack it, such as an external label, which the blocks of a Prometheus do not have. May be given several times."`
-	Replace         bool     `name:"replace" help:"Before writing a block, delete the server's samples of the block's series in the block's time range, so that the block's values replace them. Without this flag, the first value of a series at a timestamp stays. Requires --admin-url."`
+	Replace         bool     `name:"replace" help:"Before writing a block, delete the server's samples of the block's series in the block's time range, so that the block's values replace them. Without this flag, a different value at the same timestamp fails the import. Requires --admin-url."`
 	AdminURL        *baseURL `name:"admin-url" placeholder:"URL" help:"The admin listener of the same server, such as http://127.0.0.1:9242, for --replace."`
 	BatchSamples    int      `name:"batch-samples" default:"20000" placeholder:"N" help:"Approximate number of samples per request (default ${default})."`
 	Concurrency     int      `name:"concurrency" default:"2" placeholder:"N" help:"Maximum number of requests in flight (default ${default})."`
@@ -46,13 +46,13 @@ Samples that Prometheus still has in its head (the WAL, about the last two to th
 
 The samples of a running server (a URL) are read by remote read, two hours at a time, from its oldest sample until now. This includes the head. Prometheus adds its external labels. Run the command again later to import what has come since. Remote read has user and password from the URL, and the tenant in X-Scope-OrgID.
 
-An OpenMetrics file must have timestamps, and "# EOF" at its end, as for promtool tsdb create-blocks-from openmetrics. Each day of it is written to a temporary block first.
+An OpenMetrics file must have timestamps, and "# EOF" at its end, as for promtool tsdb create-blocks-from openmetrics. Each day of it is written to a temporary block first. Its exemplars and metadata are imported too.
 
 Quorate's own files are never changed. They know tenants by number. Each tenant's samples go to its name in the metadata of their data directory, or of --metadata; --tenant reads only that tenant. A tenant without a name needs --tenant-id and --tenant. Exemplars and metadata of metrics are imported too. Damaged parts are listed and skipped, and the exit code is then 1.
 
 An archive (file://, s3://, azure://) is read like such files, at the point that --before or --backup chooses. docs/backup.md says how that undoes a deletion.
 
-Floats, native histograms, staleness markers and start timestamps are imported exactly as they are in the blocks. An import can be repeated: samples that the server already has do no harm. If the server has another value of a series at the same timestamp, that value stays, unless --replace deletes it first.
+Floats, native histograms, staleness markers and start timestamps are imported exactly as they are in the blocks. An import can be repeated: samples that the server already has do no harm. If the server has a series from another scraper, the import only fills its gaps. If it has another value at the same timestamp, that value stays and the exit code is 1, unless --replace deletes it first.
 
 The server refuses samples older than its retention (buckets.retention) with a 400. This ends the import, unless --continue-on-error skips them or --from excludes them.`
 }

@@ -30,8 +30,8 @@ func TestTheTenantsOfABucketAreImportedCheckedAndReplaced(t *testing.T) {
 	require.Contains(t, out, "check: 2 of 2 series")
 
 	out, err = s.take(t, right)
-	require.ErrorContains(t, err, "--replace", "the server takes a late conflict with a 2xx")
-	require.Contains(t, out, "the server has other values")
+	require.ErrorContains(t, err, "--replace")
+	require.Contains(t, out, " refused=2 ", "the first different value does not end it")
 	out, err = s.take(t, "--replace", "--admin-url="+s.Admin, right)
 	require.NoError(t, err)
 	require.Contains(t, out, "check: 2 of 2 series")

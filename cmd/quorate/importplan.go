@@ -148,6 +148,12 @@ func printCheck(w io.Writer, report interchange.ImportReport) error {
 	if report.Duplicates > 0 {
 		fmt.Fprintf(&text, "left out: %s of other replicas or overlapping blocks\n", counttext.Of(report.Duplicates, "sample", "samples"))
 	}
+	if report.OtherScraper > 0 {
+		fmt.Fprintf(&text, "left out: %s at times that the server has from another scraper\n", counttext.Of(report.OtherScraper, "sample", "samples"))
+	}
+	if report.Exported > 0 {
+		fmt.Fprintf(&text, "kept apart: series that differ only in a label that is also an external one, such as %s\n", report.ExportedExample)
+	}
 	check := report.Check
 	for _, line := range check.Differences {
 		fmt.Fprintf(&text, "differs: %s\n", line)
@@ -157,7 +163,7 @@ func printCheck(w io.Writer, report interchange.ImportReport) error {
 			check.Series, check.Series+check.Rewritten+check.Different, counttext.Of(check.Days, "day", "days"), check.Samples)
 	}
 	if check.Crowded > 0 {
-		fmt.Fprintf(&text, "note: the server has further samples in %d of these series, so only some were compared. If another replica has written them, counters may seem to reset\n", check.Crowded)
+		fmt.Fprintf(&text, "note: the server has further samples in %d of these series, so only some were compared\n", check.Crowded)
 	}
 	if check.Rewritten > 0 {
 		fmt.Fprintf(&text, "note: %d of these series are not stored as they were sent. The tenant has settings that change or drop series, so that may be intended\n", check.Rewritten)

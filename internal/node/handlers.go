@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/internal/transfer/otlp"
+	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
 	"github.com/quorate/quorate/remote"
@@ -83,7 +84,8 @@ type gateway struct {
 func (g *gateway) buildHandlers() error {
 	s := g.live.Current()
 	g.tenants = liveTenantNames(g.client, g.live)
-	watched := watchedAppender{next: g.withoutEchoes(), watcher: g.rules.backlog}
+	imports := &overlap.Guard{Next: g.withoutEchoes(), Reader: g.data, Now: g.options.Now, Logger: g.options.Logger}
+	watched := watchedAppender{next: imports, watcher: g.rules.backlog}
 	appender := &access.MetricMetadataGuard{Next: watched, Reader: g.data.Reader, Now: g.options.Now, Logger: g.options.Logger}
 	writes, err := remote.NewHandler(g.writeConfig(s), appender, g.tenants)
 	if err != nil {

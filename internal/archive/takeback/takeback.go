@@ -211,7 +211,9 @@ func (t *Taker) takeSet(ctx context.Context, fork clusterstate.Fork, p *archive.
 	switch {
 	case away != nil || failure() != nil:
 		return cmp.Or(away, failure())
-	case err != nil && !errors.Is(err, interchange.ErrIncomplete):
+	case errors.Is(err, interchange.ErrDropped) && report.Refused == 0:
+		return fmt.Errorf("%w: set %d: %w", errLoss, set.ID, err)
+	case err != nil && !errors.Is(err, interchange.ErrIncomplete) && !errors.Is(err, interchange.ErrDropped):
 		return err
 	case report.Refused > 0:
 		return fmt.Errorf("%w: %d of set %d %w: %s", errLoss, report.Refused, set.ID, errRejected, strings.Join(append(report.Refusals[:1], report.Unreadable...), "; "))

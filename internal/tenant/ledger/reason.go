@@ -19,6 +19,8 @@ const (
 	NoHistograms Reason = "drop_native_histograms"
 	// Standby is a sample of the server of an HA pair that is not elected.
 	Standby Reason = "ha_standby"
+	// OtherScraper is an imported sample at a time that its series has from another scraper.
+	OtherScraper Reason = "other_scraper"
 	// Unavailable is a sample for which the sender got a 5xx. It may be stored or not.
 	Unavailable Reason = "unavailable"
 )
@@ -83,7 +85,7 @@ func (r Reason) Outcome() Outcome {
 		return Copy
 	case Relabelled, NoHistograms:
 		return DroppedByRule
-	case Standby:
+	case Standby, OtherScraper:
 		return DroppedForHA
 	case Unavailable:
 		return Retry

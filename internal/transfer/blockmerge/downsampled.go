@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
@@ -18,12 +18,6 @@ import (
 
 // rounding is the part of a counter's value that Thanos' running sum may be off by.
 const rounding = 1e-10
-
-// hasCounterName reports whether a metric is a counter by Prometheus' conventions.
-func hasCounterName(series labels.Labels) bool {
-	name := series.Get(labels.MetricName)
-	return slices.ContainsFunc([]string{"_total", "_count", "_sum", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
-}
 
 // metricKind is what is known about the type of a series. Blocks have no metadata.
 type metricKind int
@@ -40,7 +34,7 @@ func (o *Options) kindOf(n *naming, own labels.Labels) metricKind {
 		return gauge
 	case len(o.Counters) > 0 && n.selects(o.Counters, own):
 		return certainlyCounter
-	case hasCounterName(own):
+	case overlap.HasCounterName(own):
 		return probablyCounter
 	}
 	return gauge

@@ -88,7 +88,7 @@ func TestADownsampledCounterKeepsItsIncreaseAcrossResetsAndChunks(t *testing.T) 
 			raw[n].V = v
 		}
 		got := upsample(t, raw, resolution, probablyCounter)
-		require.Len(t, inOrder(slices.Clone(got)), len(got), "seed %d", seed)
+		require.Len(t, inOrder(slices.Clone(got), func(int64) {}), len(got), "seed %d", seed)
 		require.Equal(t, asSamples(raw[len(raw)-1:]), got[len(got)-1:], "seed %d: it joins raw days", seed)
 		_, wantResets := increaseOf(asSamples(raw))
 		_, resets := increaseOf(got)

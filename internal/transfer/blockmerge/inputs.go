@@ -5,16 +5,13 @@ import (
 	"time"
 )
 
-// Input says for which times a part has the blocks of one replica at one resolution.
+// Input says for which times a part has blocks of one resolution.
 type Input struct {
-	Replica    string        `json:"replica"`
 	Resolution time.Duration `json:"resolution,omitempty"`
 	Spans      []Span        `json:"spans"`
 }
 
-func (i Input) isLike(other Input) bool {
-	return i.Replica == other.Replica && i.Resolution == other.Resolution
-}
+func (i Input) isLike(other Input) bool { return i.Resolution == other.Resolution }
 
 // Inputs returns what the part chooses its samples from.
 func (p *Part) Inputs() (inputs []Input) {
@@ -22,7 +19,7 @@ func (p *Part) Inputs() (inputs []Input) {
 		if !b.overlaps(p.Span) {
 			continue
 		}
-		input := Input{Replica: b.naming.replica.String(), Resolution: b.Resolution()}
+		input := Input{Resolution: b.Resolution()}
 		n := slices.IndexFunc(inputs, input.isLike)
 		if n < 0 {
 			n, inputs = len(inputs), append(inputs, input)
@@ -32,15 +29,9 @@ func (p *Part) Inputs() (inputs []Input) {
 	return inputs
 }
 
-// MayChoose reports whether the part may have several replicas or resolutions of a series.
-func (p *Part) MayChoose() bool {
-	return len(p.Inputs()) > 1 || slices.ContainsFunc(p.blocks, func(b *candidate) bool { return len(b.naming.ofSeries) > 0 })
-}
-
 // Change is how the inputs of a part differ from earlier ones.
 type Change struct {
-	// Mixes means that some time would now come from other replicas or resolutions. Both versions
-	// together may make a counter fall.
+	// Mixes means that some time would now come from another resolution.
 	Mixes bool
 	// Adds means that the part may have samples that the earlier inputs lacked.
 	Adds bool
@@ -51,7 +42,7 @@ func Compare(earlier, now []Input) (c Change) {
 	all := func(Input) bool { return true }
 	shared := common(spansOf(earlier, all), spansOf(now, all))
 	for _, input := range now {
-		asFine := func(other Input) bool { return other.Replica == input.Replica && other.Resolution <= input.Resolution }
+		asFine := func(other Input) bool { return other.Resolution <= input.Resolution }
 		c.Adds = c.Adds || exceeds(input.Spans, spansOf(earlier, asFine), input.Resolution)
 		c.Mixes = c.Mixes || exceeds(common(input.Spans, shared), spansOf(earlier, input.isLike), input.Resolution)
 	}

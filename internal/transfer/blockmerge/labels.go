@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
@@ -34,6 +35,8 @@ type naming struct {
 	// visible are the labels that selectors see beside a series' own. added are those that it gets.
 	visible map[string]string
 	added   labels.Labels
+	// imposed are those of added that come from the block. They replace a series' own, as in Thanos' ExtendSortedLabels.
+	imposed labels.Labels
 	// omitted are left out, although they may tell the series from those of other blocks.
 	omitted map[string]string
 	// replica has the block's replica labels. The series may have the others, ofSeries.
@@ -45,7 +48,7 @@ func (o *Options) naming(b *tsdbblock.Block) *naming {
 	e := &o.External
 	n := &naming{visible: map[string]string{}, omitted: map[string]string{}}
 	maps.Copy(n.visible, e.Added)
-	added, replica := maps.Clone(n.visible), map[string]string{}
+	added, imposed, replica := maps.Clone(n.visible), map[string]string{}, map[string]string{}
 	for name, value := range b.Labels() {
 		switch {
 		case value == "":
@@ -57,11 +60,11 @@ func (o *Options) naming(b *tsdbblock.Block) *naming {
 		case e.Only != nil && !slices.Contains(e.Only, name):
 			n.omitted[name] = value
 		default:
-			added[name] = value
+			added[name], imposed[name] = value, value
 		}
 		n.visible[name] = value
 	}
-	n.added, n.replica = labels.FromMap(added), labels.FromMap(replica)
+	n.added, n.imposed, n.replica = labels.FromMap(added), labels.FromMap(imposed), labels.FromMap(replica)
 	// If the block has the label, that of a series means something else, such as the replica of a database.
 	n.ofSeries = slices.DeleteFunc(slices.Clone(e.Replica), n.replica.Has)
 	return n
@@ -103,7 +106,7 @@ func checkEqual(a, b *candidate, names ...string) error {
 func (n *naming) selects(selectors [][]*labels.Matcher, own labels.Labels) bool {
 	return matchesAny(selectors, func(m *labels.Matcher) bool {
 		value := own.Get(m.Name)
-		if value == "" {
+		if value == "" || n.imposed.Has(m.Name) {
 			value = n.visible[m.Name]
 		}
 		return m.Matches(value)
@@ -129,7 +132,40 @@ func (n *naming) rename(own labels.Labels, builder *labels.Builder) labels.Label
 		builder.Reset(own)
 		own = builder.Del(n.ofSeries...).Labels()
 	}
-	return Extend(own, n.added, builder)
+	if n.added.IsEmpty() {
+		return own
+	}
+	builder.Reset(own)
+	n.added.Range(func(l labels.Label) {
+		if !own.Has(l.Name) || n.imposed.Has(l.Name) {
+			builder.Set(l.Name, l.Value)
+		}
+	})
+	return builder.Labels()
+}
+
+// shadowed returns a series' own labels with the names of added ones. Series that differ only in these get the same name.
+func (n *naming) shadowed(own labels.Labels) labels.Labels {
+	var builder labels.ScratchBuilder
+	n.added.Range(func(l labels.Label) {
+		if value := own.Get(l.Name); value != "" {
+			builder.Add(l.Name, value)
+		}
+	})
+	return builder.Labels()
+}
+
+// exported adds shadowed labels to those of a series, under the names that Prometheus gives them in a scrape.
+func exported(series, shadowed labels.Labels, builder *labels.Builder) labels.Labels {
+	builder.Reset(series)
+	shadowed.Range(func(l labels.Label) {
+		name := model.ExportedLabelPrefix + l.Name
+		for series.Has(name) {
+			name = model.ExportedLabelPrefix + name
+		}
+		builder.Set(name, l.Value)
+	})
+	return builder.Labels()
 }
 
 // replicaOf returns the replica labels of a series and its block.
@@ -140,7 +176,7 @@ func (n *naming) replicaOf(own labels.Labels, builder *labels.Builder) labels.La
 	return Extend(own.MatchLabels(true, n.ofSeries...), n.replica, builder)
 }
 
-// Extend adds external labels to those of a series. A series' own label takes precedence, as in
+// Extend adds labels that the user has named to those of a series. A series' own label takes precedence, as in
 // Prometheus' remote write.
 func Extend(own, external labels.Labels, builder *labels.Builder) labels.Labels {
 	if external.IsEmpty() {

@@ -3,12 +3,14 @@ package blockmerge
 import (
 	"cmp"
 	"math"
+	"path/filepath"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
+	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
@@ -18,9 +20,43 @@ type piece struct {
 	number int // of the block in its part
 
 	series, replica labels.Labels
-	kind            metricKind
-	chunks          []tsdbblock.Chunk
-	deleted         tombstones.Intervals
+	// shadowed are its own labels with the names of external ones. exported means that series has them too.
+	shadowed labels.Labels
+	exported bool
+	kind     metricKind
+	chunks   []tsdbblock.Chunk
+	deleted  tombstones.Intervals
+}
+
+// isRivalOf reports whether two pieces are of different series that get the same labels at the same time.
+func (p *piece) isRivalOf(other *piece) bool {
+	if labels.Equal(p.shadowed, other.shadowed) || !labels.Equal(p.series, other.series) {
+		return false
+	}
+	return !p.span().Within(other.span()).IsEmpty()
+}
+
+func (p *piece) span() Span {
+	span := Span{math.MaxInt64, math.MinInt64}
+	for _, c := range p.chunks {
+		span = Span{min(span.Min, c.MinTime), max(span.Max, c.MaxTime)}
+	}
+	return span
+}
+
+// separate gives the pieces their shadowed labels back if some of them are rivals. Thanos would mix their samples.
+func separate(pieces []piece, builder *labels.Builder) {
+	hasRival := func(p piece) bool {
+		return !p.shadowed.IsEmpty() && slices.ContainsFunc(pieces, func(other piece) bool { return p.isRivalOf(&other) })
+	}
+	if !slices.ContainsFunc(pieces, hasRival) {
+		return
+	}
+	for n := range pieces {
+		if p := &pieces[n]; !p.shadowed.IsEmpty() {
+			p.series, p.exported = exported(p.series, p.shadowed, builder), true
+		}
+	}
 }
 
 // comparePieces orders the pieces of a series by preference: finer ones first, then by the replica's labels.
@@ -33,11 +69,12 @@ func comparePieces(a, b piece) int {
 type merger struct {
 	runs                   []chunkenc.Iterable
 	merged, replica, spare []sample
+	have, incoming         []overlap.Sample
 }
 
 // merge joins the pieces of a series.
 func (r *Reader) merge(pieces []piece) (Series, error) {
-	s, m := Series{Labels: pieces[0].series}, &r.merger
+	s, m := Series{Labels: pieces[0].series, Exported: pieces[0].exported}, &r.merger
 	if m.takeChunks(pieces) {
 		s.Runs = m.runs
 		return s, nil
@@ -48,18 +85,67 @@ func (r *Reader) merge(pieces []piece) (Series, error) {
 		f := filler{samples: m.replica[:0], resolution: first.block.Resolution().Milliseconds(), isCounter: first.kind != gauge}
 		for ; len(pieces) > 0 && comparePieces(first, pieces[0]) == 0; pieces = pieces[1:] {
 			var err error
+			known := len(f.samples)
 			f.samples, err = pieces[0].appendSamples(f.samples)
 			if err := r.judge(pieces[0].number, err); err != nil {
 				return s, err
 			}
+			s.Duplicates += countIn(f.samples[known:], r.part.Span)
+			f.samples = r.join(&s, &f, known, joinRule(&first, &pieces[0]))
 		}
-		s.Duplicates += countIn(f.samples, r.part.Span)
-		f.samples = inOrder(f.samples)
 		m.add(&f)
 	}
 	kept := within(m.merged, r.part.Span)
 	s.Runs, s.Duplicates = append(m.runs[:0], sampleList(kept)), s.Duplicates-len(kept)
 	return s, nil
+}
+
+// joinRule returns the rule for two pieces that no replica label tells apart. A directory may have any parts of one
+// server's series in overlapping blocks. Two directories may be those of an HA pair.
+func joinRule(first, next *piece) overlap.Rule {
+	return overlap.Rule{
+		Counter:       overlap.HasCounterName(first.series),
+		Complementary: haveOneDirectory(first, next),
+	}
+}
+
+func haveOneDirectory(a, b *piece) bool {
+	return filepath.Dir(a.block.Name) == filepath.Dir(b.block.Name)
+}
+
+// join orders the samples of a replica, of which those from known on are of a further block. It leaves out
+// that block's intruders, and counts different values in the series.
+func (r *Reader) join(s *Series, f *filler, known int, rule overlap.Rule) []sample {
+	samples := f.samples
+	conflict := func(t int64) {
+		if f.resolution == 0 && r.part.Span.has(t) { // the points of two blocks may sum up different samples
+			s.Conflicts, s.ConflictTime = s.Conflicts+1, t
+		}
+	}
+	added := inOrder(samples[known:], conflict)
+	if known == 0 || len(added) == 0 || added[0].t-overlap.LongestInterval > samples[known-1].t {
+		return samples[:known+len(added)]
+	}
+	m := &r.merger
+	near := known - len(within(samples[:known], Span{added[0].t - overlap.LongestInterval, samples[known-1].t}))
+	m.have, m.incoming = appendPlain(m.have[:0], samples[near:known]), appendPlain(m.incoming[:0], added)
+	if intruders := rule.Intruders(m.have, m.incoming); len(intruders) > 0 {
+		added = keep(added, func(t int64) bool {
+			intrudes := len(intruders) > 0 && m.incoming[intruders[0]].T == t
+			if intrudes {
+				intruders = intruders[1:]
+			}
+			return !intrudes
+		})
+	}
+	return samples[:near+len(inOrder(samples[near:known+len(added)], conflict))]
+}
+
+func appendPlain(to []overlap.Sample, samples []sample) []overlap.Sample {
+	for n := range samples {
+		to = append(to, overlap.Sample{T: samples[n].t, Start: samples[n].start, V: samples[n].v})
+	}
+	return to
 }
 
 // add fills the gaps of the merged samples. The first replica becomes these.
@@ -80,13 +166,16 @@ func countIn(samples []sample, span Span) (count int) {
 	return count
 }
 
-// takeChunks makes the chunks of a series its runs, if they need no change: they are raw, of one replica, and do not overlap.
+// takeChunks makes the chunks of a series its runs, if they need no change: they are raw, of one replica and directory, and do not overlap.
 func (m *merger) takeChunks(pieces []piece) bool {
 	m.runs = m.runs[:0]
 	end := int64(math.MinInt64)
 	for n := range pieces {
 		p := &pieces[n]
 		if p.block.Resolution() > 0 || len(p.deleted) > 0 || !labels.Equal(p.replica, pieces[0].replica) {
+			return false
+		}
+		if n > 0 && !haveOneDirectory(p, &pieces[0]) {
 			return false
 		}
 		for _, c := range p.chunks {

@@ -26,6 +26,12 @@ type Series struct {
 	Position uint64
 	// Duplicates is the number of its samples in the part that other blocks or replicas have made needless.
 	Duplicates int
+	// Conflicts is the number of those among them for whose time a block of the same replica has another value.
+	// ConflictTime (ms) is that of one.
+	Conflicts    int
+	ConflictTime int64
+	// Exported means that the external labels have made it equal to another series, so it has its own values under other names.
+	Exported bool
 }
 
 // Reader reads a part. It is not safe for concurrent use.
@@ -168,7 +174,7 @@ func (r *Reader) judge(n int, err error) error {
 	return nil
 }
 
-// pass reads the entries with one hash, and passes their series. There are several only if hashes collide.
+// pass reads the entries with one hash, and passes their series. There are several only if hashes or labels collide.
 func (r *Reader) pass(entries []entry, position uint64, do func(*Series) error) error {
 	var pieces []piece
 	for _, e := range entries {
@@ -181,6 +187,7 @@ func (r *Reader) pass(entries []entry, position uint64, do func(*Series) error) 
 			return err
 		}
 	}
+	separate(pieces, r.builder)
 	slices.SortStableFunc(pieces, comparePieces)
 	for len(pieces) > 0 {
 		end := 1
@@ -209,6 +216,7 @@ func (r *Reader) readPiece(n int, offset int64) (p piece, err error) {
 		return p, err
 	}
 	p = piece{block: b, number: n, series: b.naming.rename(e.Labels, r.builder), replica: b.naming.replicaOf(e.Labels, r.builder)}
+	p.shadowed = b.naming.shadowed(e.Labels)
 	if b.Resolution() > 0 {
 		p.kind = r.part.Source.options.kindOf(b.naming, e.Labels)
 	}
@@ -217,6 +225,12 @@ func (r *Reader) readPiece(n int, offset int64) (p piece, err error) {
 	}
 	p.chunks, err = reader.Chunks(&e, r.span.Min, r.span.Max)
 	return p, err
+}
+
+// Rename returns the labels under which a series of the part's first block is stored, and whether it is selected.
+func (r *Reader) Rename(own labels.Labels) (series labels.Labels, selected bool) {
+	n := r.part.blocks[0].naming
+	return n.rename(own, r.builder), n.selects(r.part.Source.options.Selectors, own)
 }
 
 // EachBlock calls do for each block with times in the part. It gets those times, and a function that

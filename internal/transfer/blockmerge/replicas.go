@@ -3,25 +3,18 @@ package blockmerge
 import (
 	"math"
 	"time"
+
+	"github.com/quorate/quorate/internal/transfer/overlap"
 )
 
-// The servers of an HA pair scrape a target at different moments, and a sample has the time at which its scrape
-// began. So a slow scrape sees a later value than the other server's next one. In a mixture of both, the counter
-// falls, and PromQL counts its whole value again. A series therefore takes all samples of its first replica, and those of
-// the next one only in the gaps, at a safe distance from their ends.
+// The samples of an HA pair's servers must not mix (see package overlap). A series therefore takes all samples of its
+// first replica, and those of the next one only in the gaps, at a safe distance from their ends.
 //
 // Each decision depends only on samples within marginFor, so a day needs no state from the day before.
 
-const (
-	// longestInterval is the most that is assumed between two scrapes.
-	longestInterval = 10 * time.Minute
-	// clockSkew (ms) is how far the clocks of two servers may differ without a false reset.
-	clockSkew = int64(time.Minute / time.Millisecond)
-)
-
 // marginFor returns the time (ms) around a sample that decides whether it is taken.
 func marginFor(resolution time.Duration) int64 {
-	return 3 * max(longestInterval, resolution).Milliseconds()
+	return 3 * max(overlap.LongestInterval, resolution.Milliseconds())
 }
 
 // filler is a replica whose samples fill the gaps of others.
@@ -123,7 +116,7 @@ func (f *filler) mayFollow(g *gap, n int) bool {
 	if g.after != nil && 2*(g.after.t-g.before.t) <= 3*interval {
 		return false // no scrape is missing
 	}
-	overlapped := g.first > 0 && s.t-f.samples[g.first-1].t <= 2*safeDistance(interval)
+	overlapped := g.first > 0 && s.t-f.samples[g.first-1].t <= 2*overlap.SafeDistance(interval)
 	return isApart(g.before, s, interval, overlapped)
 }
 
@@ -135,10 +128,10 @@ func (f *filler) mayPrecede(g *gap, n int) bool {
 	}
 	if f.resolution > 0 { // a point has a value from before its time, so it needs no distance from later samples
 		falls := g.after.v < s.v && (f.isCounter || s.fh != nil)
-		return !falls || g.after.t-s.t >= clockSkew
+		return !falls || g.after.t-s.t >= overlap.ClockSkew
 	}
 	interval := f.interval(n)
-	overlapped := g.end < len(f.samples) && f.samples[g.end].t-s.t <= 2*safeDistance(interval)
+	overlapped := g.end < len(f.samples) && f.samples[g.end].t-s.t <= 2*overlap.SafeDistance(interval)
 	return isApart(s, g.after, interval, overlapped)
 }
 
@@ -151,8 +144,6 @@ func (f *filler) isCopy(n int, other *sample) bool {
 	return f.samples[n].t == other.t && math.Float64bits(f.samples[n].v) == math.Float64bits(other.v)
 }
 
-func safeDistance(interval int64) int64 { return max(interval*3/2, clockSkew) }
-
 // isApart reports whether the samples of two replicas may be neighbours. A fall between them must be a true one, so it
 // needs more distance than a slow scrape can explain, and than their clocks can if both servers were scraping.
 func isApart(earlier, later *sample, interval int64, overlapped bool) bool {
@@ -160,7 +151,7 @@ func isApart(earlier, later *sample, interval int64, overlapped bool) bool {
 	if later.v < earlier.v {
 		least = interval * 9 / 10
 		if overlapped {
-			least = safeDistance(interval)
+			least = overlap.SafeDistance(interval)
 		}
 	}
 	return later.t-earlier.t >= least
@@ -171,7 +162,7 @@ func (f *filler) interval(n int) int64 {
 	if f.resolution > 0 {
 		return f.resolution
 	}
-	interval := longestInterval.Milliseconds()
+	interval := overlap.LongestInterval
 	for _, other := range [...]int{n - 1, n + 1} {
 		if other >= 0 && other < len(f.samples) && !f.samples[other].isStale() {
 			interval = min(interval, max(f.samples[other].t-f.samples[n].t, f.samples[n].t-f.samples[other].t))

@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/transfer/overlap"
 )
 
 // parseSamples reads "SECOND=VALUE ...", where the value x is a staleness marker.
@@ -109,7 +111,7 @@ func TestAPairGivesOneUnbrokenCounterHoweverItIsDivided(t *testing.T) {
 		require.Zero(t, resets, "seed %d", seed)
 		for n := 1; n < len(merged); n++ {
 			distance := merged[n].t - merged[n-1].t
-			require.True(t, distance >= interval/2 && distance <= 2*safeDistance(interval)+interval, "seed %d: %d ms at %d", seed, distance, merged[n].t)
+			require.True(t, distance >= interval/2 && distance <= 2*overlap.SafeDistance(interval)+interval, "seed %d: %d ms at %d", seed, distance, merged[n].t)
 		}
 
 		var inParts []sample

@@ -3,12 +3,14 @@ package blockmerge
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
@@ -33,13 +35,6 @@ func (s *sample) forgetReset() {
 	}
 }
 
-func levelOf(count, sum float64) float64 {
-	if value.IsStaleNaN(sum) {
-		return sum
-	}
-	return count
-}
-
 // appendDecoded appends the samples of a chunk.
 func appendDecoded(to []sample, chunk chunkenc.Chunk) ([]sample, error) {
 	it := chunk.Iterator(nil)
@@ -48,10 +43,10 @@ func appendDecoded(to []sample, chunk chunkenc.Chunk) ([]sample, error) {
 		switch kind {
 		case chunkenc.ValHistogram:
 			s.t, s.h = it.AtHistogram(nil)
-			s.v = levelOf(float64(s.h.Count), s.h.Sum)
+			s.v = overlap.Level(float64(s.h.Count), s.h.Sum)
 		case chunkenc.ValFloatHistogram:
 			s.t, s.fh = it.AtFloatHistogram(nil)
-			s.v = levelOf(s.fh.Count, s.fh.Sum)
+			s.v = overlap.Level(s.fh.Count, s.fh.Sum)
 		default:
 			s.t, s.v = it.At()
 		}
@@ -80,7 +75,8 @@ func keep(samples []sample, wanted func(t int64) bool) []sample {
 }
 
 // inOrder sorts the samples of overlapping chunks. Of two at the same time, the first stays, as in Prometheus.
-func inOrder(samples []sample) []sample {
+// It calls conflict if their values differ.
+func inOrder(samples []sample, conflict func(t int64)) []sample {
 	ascending := true
 	for n := 1; n < len(samples) && ascending; n++ {
 		ascending = samples[n-1].t < samples[n].t
@@ -92,7 +88,31 @@ func inOrder(samples []sample) []sample {
 		samples[n].forgetReset()
 	}
 	slices.SortStableFunc(samples, func(a, b sample) int { return cmp.Compare(a.t, b.t) })
-	return slices.CompactFunc(samples, func(a, b sample) bool { return a.t == b.t })
+	kept := samples[:1]
+	for _, s := range samples[1:] {
+		switch last := &kept[len(kept)-1]; {
+		case s.t != last.t:
+			kept = append(kept, s)
+		case !s.hasValueOf(last):
+			conflict(s.t)
+		}
+	}
+	return kept
+}
+
+// hasValueOf reports whether two samples have the same bits. A histogram counts with its count and sum.
+func (s *sample) hasValueOf(other *sample) bool {
+	return math.Float64bits(s.v) == math.Float64bits(other.v) && (s.isStale() || math.Float64bits(s.sum()) == math.Float64bits(other.sum()))
+}
+
+func (s *sample) sum() float64 {
+	switch {
+	case s.h != nil:
+		return s.h.Sum
+	case s.fh != nil:
+		return s.fh.Sum
+	}
+	return 0
 }
 
 // within returns those of ordered samples that lie in a span.

@@ -84,8 +84,12 @@ func (b *batch) addExemplar(t int64, bits uint64, canonical []byte) {
 	for it := wire.IterLabels(canonical); it.Next(); {
 		builder.Add(string(it.Name()), string(it.Value()))
 	}
+	b.addParsedExemplar(builder.Labels(), t, math.Float64frombits(bits))
+}
+
+func (b *batch) addParsedExemplar(lset labels.Labels, t int64, v float64) {
 	b.prepare(b.histogram)
-	b.request.Exemplar(builder.Labels(), t, math.Float64frombits(bits))
+	b.request.Exemplar(lset, t, v)
 	b.extras = true
 }
 

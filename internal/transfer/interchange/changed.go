@@ -8,7 +8,7 @@ import (
 )
 
 // A bucket changes between two runs: blocks are compacted, uploaded late, repaired or downsampled. Sending a day again is
-// harmless if its samples are chosen as before. Otherwise the server would get both replicas of a pair after all.
+// harmless, unless its resolution has changed: the server cannot know that a downsampled point is no sample.
 
 // sourceKey names the tenant, the external labels and the day of a part of blocks.
 func sourceKey(p *part) string {
@@ -22,23 +22,14 @@ func (b *blockImport) protect(parts []*part, state *importState, own *importReco
 	}
 	sent := sentBySource(state, own)
 	for _, p := range parts {
-		if p.merged == nil {
+		if p.merged == nil || p.done {
 			continue
 		}
-		damage := own.Parts[p.id].Damage
-		var change blockmerge.Change
-		if !p.done {
-			change, damage = changeSince(sent[sourceKey(p)], p)
-		}
-		if change.Mixes || damage != "" {
-			p.done = true
-		}
-		advice := fmt.Sprintf("import it with --replace --from=%s --to=%s", formatTime(p.span.Min), formatTime(p.span.Max+1))
-		switch {
-		case damage != "":
-			b.missed = append(b.missed, fmt.Errorf("%s was sent by an earlier run, and %s; after a repair, %s", p.name, damage, advice))
-		case change.Mixes && change.Adds:
-			b.missed = append(b.missed, fmt.Errorf("%s: an earlier run has sent that day from other replicas or resolutions, whose samples must not mix with these; %s", p.name, advice))
+		change := changeSince(sent[sourceKey(p)], p)
+		p.done = change.Mixes
+		if change.Mixes && change.Adds {
+			b.missed = append(b.missed, fmt.Errorf("%s: an earlier run has sent that day in another resolution; import it with --replace --from=%s --to=%s",
+				p.name, formatTime(p.span.Min), formatTime(p.span.Max+1)))
 		}
 	}
 }
@@ -59,8 +50,8 @@ func sentBySource(state *importState, own *importRecord) map[string][]partState 
 	return sent
 }
 
-// changeSince compares a part with the earlier ones of its day. It also returns the damage that one of them has skipped.
-func changeSince(earlier []partState, p *part) (all blockmerge.Change, damage string) {
+// changeSince compares a part with the earlier ones of its day.
+func changeSince(earlier []partState, p *part) (all blockmerge.Change) {
 	now := p.merged.Inputs()
 	var finished []blockmerge.Input
 	for _, s := range earlier {
@@ -68,13 +59,7 @@ func changeSince(earlier []partState, p *part) (all blockmerge.Change, damage st
 		if s.Done {
 			finished = append(finished, s.Choice...)
 		}
-		overlaps := func(input blockmerge.Input) bool {
-			return slices.ContainsFunc(input.Spans, func(span blockmerge.Span) bool { return !span.Within(p.span).IsEmpty() })
-		}
-		if s.Damage != "" && slices.ContainsFunc(s.Choice, overlaps) {
-			damage = s.Damage
-		}
 	}
 	all.Adds = blockmerge.Compare(finished, now).Adds
-	return all, damage
+	return all
 }

@@ -12,14 +12,14 @@ import (
 )
 
 // replicaBlock writes two hours of a counter that a replica has scraped every minute.
-func replicaBlock(t *testing.T, dir, replica string, start int64, sources ...string) string {
+func replicaBlock(t *testing.T, dir, replica string, start int64) string {
 	t.Helper()
 	var points []testblocks.Point
 	for at := start; at < start+2*hour; at += minute {
 		points = append(points, testblocks.Point{T: at, V: float64(at)})
 	}
 	series := []testblocks.Series{testblocks.Floats(points, "__name__", "a_total")}
-	return testblocks.Block{External: map[string]string{"replica": replica}, Series: series, Sources: sources}.Write(t, dir)
+	return testblocks.Block{External: map[string]string{"replica": replica}, Series: series}.Write(t, dir)
 }
 
 func ofPair(t *testing.T, to Endpoint, dir string) ImportConfig {
@@ -30,45 +30,36 @@ func ofPair(t *testing.T, to Endpoint, dir string) ImportConfig {
 	}
 }
 
-func TestADayIsNotSentAgainFromAnotherReplica(t *testing.T) {
+func TestADayIsSentAgainAfterARepair(t *testing.T) {
 	for name, spoil := range map[string]func(path string) error{"missing": os.Remove, "wrong": func(path string) error { return flipByte(path, 16) }} {
-		dir, s := t.TempDir(), newFullServer(t)
+		dir, r := t.TempDir(), &receiver{}
 		chunks := filepath.Join(replicaBlock(t, dir, "0", noon), "chunks", "000001")
 		replicaBlock(t, dir, "1", noon+20_000)
 		sound, err := os.ReadFile(chunks)
 		require.NoError(t, err)
 		require.NoError(t, spoil(chunks))
-		cfg := ofPair(t, s.endpoint(), dir)
+		cfg := ofPair(t, r.endpoint(), dir)
 		_, err = Import(t.Context(), cfg)
 		require.ErrorContains(t, err, "damaged", name)
 
 		require.NoError(t, os.WriteFile(chunks, sound, 0o600))
-		_, err = Import(t.Context(), cfg)
-		require.ErrorContains(t, err, "--replace --from=2024-10-04T12:00:00", name)
-		require.Equal(t, 120, s.contents(t).samples(), name)
-
-		replacing := cfg
-		replacing.Replace, replacing.Admin = true, s.endpoint()
-		importAll(t, replacing)
-		importAll(t, cfg)
-		require.Equal(t, 120, s.contents(t).samples(), name)
-		require.Equal(t, noon, s.taken[`{__name__="a_total"}`][0].t, name)
+		require.EqualValues(t, 120, importAll(t, cfg).Samples, name)
+		require.Zero(t, importAll(t, cfg).Samples, name)
 	}
 }
 
-func TestADayIsSentAgainOnlyIfThatAddsToTheSameReplicas(t *testing.T) {
+func TestADayIsSentAgainOnlyInItsResolution(t *testing.T) {
 	dir, r := t.TempDir(), &receiver{}
 	first := replicaBlock(t, dir, "0", noon)
-	replicaBlock(t, dir, "1", noon+20_000)
 	cfg := ofPair(t, r.endpoint(), dir)
+	cfg.Blocks.Downsampled = true
 	importAll(t, cfg)
 
 	later := replicaBlock(t, dir, "0", noon+2*hour)
-	replicaBlock(t, dir, "1", noon+2*hour+20_000)
 	importAll(t, cfg)
 	require.Equal(t, 240, r.contents(t).samples())
 
 	require.NoError(t, os.RemoveAll(first)) // as by a retention
-	require.NoError(t, os.RemoveAll(later))
+	ofThanos(t, later, 5*minute, map[string]string{"replica": "0"})
 	require.Zero(t, importAll(t, cfg).Samples)
 }

@@ -57,7 +57,7 @@ func (i *importer) check(ctx context.Context) error {
 // failure returns the error of a check. A server or token that allows no reads does not fail an import.
 func (r *CheckReport) failure() error {
 	if r.Different > 0 {
-		return fmt.Errorf("the check has found %d series that the server does not have as they were sent. A value that it had before stays, unless --replace deletes it. The tenant's retention may hide them, and a server up to 0.5.0 may have relabelled them. To send everything again, delete the state file; --no-check skips the check", r.Different)
+		return fmt.Errorf("the check has found %d series that the server does not have as they were sent. The tenant's retention may hide them, or a deletion. To send everything again, delete the state file; --no-check skips the check", r.Different)
 	}
 	status, answered := errors.AsType[*StatusError](r.Unread)
 	noReads := []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed}

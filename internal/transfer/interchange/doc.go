@@ -12,12 +12,16 @@
 //
 //   - Blocks in directories and buckets are planned and merged by internal/transfer/blockmerge. A part is a day of
 //     a cluster. scratch.go has the local copies of a bucket's blocks.
-//   - An OpenMetrics file is divided into days, of which one at a time becomes a temporary block.
+//   - An OpenMetrics file is divided into days, of which one at a time becomes a temporary block. Its
+//     exemplars and metadata follow the samples (textextras.go).
 //   - A server is read by remote read, two hours at a time. Its series may change between two runs, so an
 //     interrupted part is read again from its beginning.
 //   - Quorate's own files are read by internal/datadir/salvage. Each sealed file or open replica is a part
 //     with several tenants, and has exemplars and metadata too. storedplan.go decides whose samples
 //     go to which tenant.
+//
+// The server compares each request with what it has stored (internal/transfer/overlap). Its answer counts the samples
+// that it has left out for another scraper's, and those whose time has another value. The latter fail the import at its end.
 //
 // An interrupted import can be resumed. The ID of a part follows from its content, and the state file records
 // the position up to which each was acknowledged. Samples that were sent but not recorded are sent again.

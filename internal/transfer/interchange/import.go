@@ -64,7 +64,7 @@ type ImportConfig struct {
 	// DryRun finds and counts the samples to import, and sends nothing.
 	DryRun bool
 	// ContinueOnError skips and counts samples that the server refuses with a 400, and skips
-	// damaged blocks. Otherwise, the first of either ends the import.
+	// damaged blocks. Otherwise, the first of either ends the import. A different value never does; see ErrDropped.
 	ContinueOnError bool
 	// Check ends the import by reading a few series of each day back from the server.
 	Check bool

@@ -329,7 +329,7 @@ func TestImportStopsAtARefusal(t *testing.T) {
 	r := &receiver{refuse: func(series string, _ int64) bool { return strings.Contains(series, "d_native") }}
 	report, err := Import(t.Context(), ImportConfig{Endpoint: r.endpoint(), Paths: blocks[1:2], BatchSamples: 100})
 	if err == nil || !strings.Contains(err.Error(), "out of bounds: {__name__=\"d_native\"}") || !strings.Contains(err.Error(), filepath.Base(blocks[1])) ||
-		!strings.Contains(err.Error(), "--continue-on-error") || !strings.Contains(err.Error(), "--replace") {
+		!strings.Contains(err.Error(), "--continue-on-error") {
 		t.Errorf("the error is %v", err)
 	}
 	if report.Refused == 0 || report.Samples == 0 {

@@ -240,9 +240,6 @@ func (b *blockImport) open(ctx context.Context, p *part, deltas bool) (source, e
 			b.cfg.Logger.Warn("what cannot be read of a block is skipped", "err", err)
 			b.missed = append(b.missed, err)
 		}
-		if !s.skipped && p.merged.MayChoose() {
-			p.damage = err.Error()
-		}
 		s.skipped = true
 		return nil
 	}
@@ -268,6 +265,9 @@ func (s *blockSource) eachBlock(ctx context.Context, do func(ownSeries, blockmer
 		return do(own, span)
 	})
 }
+
+// sendExtras does nothing, because blocks have only samples.
+func (*blockSource) sendExtras(context.Context, *seriesWriter) error { return nil }
 
 // attempt calls read once, because a file that fails once fails again.
 func (*blockSource) attempt(ctx context.Context, read func(context.Context) error) error {

@@ -74,9 +74,9 @@ func (i *importer) run(ctx context.Context) (err error) {
 		return errors.Join(err, i.blocks.close(false))
 	}
 	if i.stored != nil {
-		return i.endStored()
+		return errors.Join(i.endStored(), i.out.lost())
 	}
-	return errors.Join(i.blocks.close(true), i.blocks.incomplete(), i.check(ctx))
+	return errors.Join(i.blocks.close(true), i.blocks.incomplete(), i.out.lost(), i.check(ctx))
 }
 
 // findParts lists what is imported in order of time. Quorate's own files are in the order of their sets.
@@ -266,7 +266,7 @@ func (i *importer) sendSeriesOf(ctx context.Context, p *part, from source, after
 		if err != nil {
 			return fmt.Errorf("series %s: %w", s.Labels, err)
 		}
-		i.report.Duplicates += uint64(s.Duplicates)
+		i.note(s)
 		if sent {
 			i.seen.add(s.Labels.Hash() ^ ofTenant)
 			probes.offer(s)
@@ -279,5 +279,20 @@ func (i *importer) sendSeriesOf(ctx context.Context, p *part, from source, after
 	if err != nil {
 		return err
 	}
-	return w.flush(ctx)
+	if err := w.flush(ctx); err != nil {
+		return err
+	}
+	return from.sendExtras(ctx, w)
+}
+
+// note reports what the merge of blocks has done to a series.
+func (i *importer) note(s *blockmerge.Series) {
+	i.report.Duplicates += uint64(s.Duplicates - s.Conflicts)
+	if s.Conflicts > 0 {
+		i.out.lose(fmt.Sprintf("the source has two values of series %s at %s, of which the first is taken (%d such samples)", s.Labels, formatTime(s.ConflictTime), s.Conflicts))
+	}
+	if s.Exported {
+		i.report.Exported++
+		i.report.ExportedExample = s.Labels.String()
+	}
 }

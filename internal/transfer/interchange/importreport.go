@@ -45,6 +45,12 @@ type ImportReport struct {
 	Plan *blockmerge.Plan
 	// Duplicates is the number of samples that were left out because another block or replica has their time.
 	Duplicates uint64
+	// OtherScraper is the number of samples that the server has left out, because it has their time from another scraper.
+	OtherScraper uint64
+	// Exported is the number of series, summed over the days, that keep a label of their own as exported_NAME.
+	// ExportedExample is one of them.
+	Exported        uint64
+	ExportedExample string
 	// Check is the result of reading samples back.
 	Check CheckReport
 	// Elapsed is the duration of the import.

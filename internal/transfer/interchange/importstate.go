@@ -54,11 +54,11 @@ type partState struct {
 	Samples uint64 `json:"samples"`
 	// Refused is the number of those that the server refused.
 	Refused uint64 `json:"refused,omitempty"`
-	// Source and Choice say from which replicas and resolutions a part of blocks was sent.
+	// Source and Choice say from which resolutions a part of blocks was sent.
 	Source string             `json:"source,omitempty"`
 	Choice []blockmerge.Input `json:"choice,omitempty"`
-	// Damage is what a part with replicas has skipped. It is done all the same, since another replica may have filled in.
-	Damage string `json:"damage,omitempty"`
+	// Crowded means that the server has left out samples for those of another scraper.
+	Crowded bool `json:"crowded,omitempty"`
 	// Probes are what the check still has to read back.
 	Probes []probe `json:"probes,omitempty"`
 	// Rewritten means that the tenant's settings may have changed or dropped series.

@@ -97,6 +97,10 @@ func (o timeOrder) check(p textparse.Parser, at int64, v float64) error {
 type textSource struct {
 	*blockSource
 	dir string
+
+	path string
+	// span has the selected times of the day.
+	span blockmerge.Span
 }
 
 // openText writes the samples of a day to a temporary block.
@@ -131,7 +135,7 @@ func (i *importer) openText(ctx context.Context, path string, day int64) (_ *tex
 	if err != nil {
 		return nil, err
 	}
-	s := &textSource{&blockSource{}, dir}
+	s := &textSource{&blockSource{}, dir, path, options.Span.Within(blockmerge.Span{Min: day, Max: day + blockmerge.Day - 1})}
 	if len(plan.Parts) > 0 { // one block of one day
 		s.reader = plan.Parts[0].Reader(tsdbblock.OpenInPlace)
 	}
@@ -175,6 +179,11 @@ func (s *textSource) Close() error { return errors.Join(s.blockSource.Close(), o
 
 // eachSample parses a text and passes its samples.
 func eachSample(ctx context.Context, text []byte, do func(p textparse.Parser, at int64, v float64) error) error {
+	return eachEntry(ctx, text, func(textparse.Parser, textparse.Entry) {}, do)
+}
+
+// eachEntry is eachSample that passes the other lines to describe.
+func eachEntry(ctx context.Context, text []byte, describe func(textparse.Parser, textparse.Entry), do func(p textparse.Parser, at int64, v float64) error) error {
 	p := textparse.NewOpenMetricsParser(text, labels.NewSymbolTable())
 	for {
 		if err := ctx.Err(); err != nil {
@@ -188,6 +197,7 @@ func eachSample(ctx context.Context, text []byte, do func(p textparse.Parser, at
 			return err
 		}
 		if entry != textparse.EntrySeries {
+			describe(p, entry)
 			continue
 		}
 		series, at, v := p.Series()

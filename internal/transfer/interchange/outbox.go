@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -16,6 +17,9 @@ const (
 	saveEvery  = time.Second
 	savesApart = 20
 )
+
+// ErrDropped is wrapped if an import has ended, and the server lacks some of what it has read.
+var ErrDropped = errors.New("different values, exemplars or metadata were dropped, and all else is stored")
 
 // request is a batch to send.
 type request struct {
@@ -59,6 +63,8 @@ type outbox struct {
 	state partState
 	// before is the progress without that part.
 	before ImportProgress
+	// losses describes the first few values, exemplars and metadata that were dropped.
+	losses []string
 	// count is the number of requests in flight.
 	count int
 }
@@ -96,7 +102,7 @@ func (o *outbox) startPart(p *part) uint64 {
 	o.part, o.state = p, o.importer.record.Parts[p.id]
 	o.state.Labels = externalText(p.added)
 	if o.state.Position == 0 { // everything is sent again
-		o.state.Samples, o.state.Refused = 0, 0
+		o.state.Samples, o.state.Refused, o.state.Crowded = 0, 0, false
 	}
 	if p.merged != nil {
 		o.state.Source, o.state.Choice = sourceKey(p), p.merged.Inputs()
@@ -117,19 +123,18 @@ func (o *outbox) noteCleared(group []*part) error {
 	return o.save()
 }
 
-// endPart waits until all requests are acknowledged, and records the part as finished if all of it
-// could be read. It keeps the probes unless the server has refused samples, which are reported anyway.
+// endPart waits until all requests are acknowledged, and records the part as finished if all of it could be read,
+// and nothing was lost. It keeps the probes unless the server has refused or left out samples, which are reported anyway.
 func (o *outbox) endPart(whole bool, probes []probe) error {
 	o.mu.Lock()
 	o.drainLocked()
-	o.state.Damage = o.part.damage
-	whole = whole || o.part.damage != ""
+	whole = whole && !o.part.lossy
 	err := o.err
 	if err == nil {
 		o.part.done = whole
 		o.state.Done, o.state.Position, o.state.Probes = whole, 0, probes
 		o.state.Rewritten = o.part.rewritten
-		if o.state.Refused > 0 {
+		if o.state.Refused > 0 || o.state.Crowded {
 			o.state.Probes = nil
 		}
 		o.importer.record.Parts[o.part.id] = o.state
@@ -198,7 +203,8 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 		o.cancel()
 		return
 	}
-	o.countLocked(r, out.written)
+	o.countLocked(r, out)
+	o.state.Crowded = o.state.Crowded || out.otherScraper > 0
 	o.importer.record.Destination = cmp.Or(o.importer.record.Destination, out.destination)
 	o.part.rewritten = o.part.rewritten || out.rewrites
 	r.settled, r.body = true, nil
@@ -209,41 +215,73 @@ func (o *outbox) settle(r *request, out outcome, err error) {
 		o.state.Refused += uint64(done.refused)
 		o.state.Samples += uint64(done.counts.samples())
 	}
+	if o.part.lossy {
+		o.state.Position = 0
+	}
 	o.importer.record.Parts[o.part.id] = o.state
 	o.progressLocked()
 }
 
-// refusedLocked handles a 400. It returns an error that ends the import, or counts the
-// refusal.
+// refusedLocked handles a 400. It returns an error that ends the import, or counts the refusal. Different values,
+// exemplars and metadata keep no other sample from being stored, so they fail the import only at its end.
 func (o *outbox) refusedLocked(r *request, out outcome) error {
 	report := &o.importer.report
-	refused := r.counts.samples() - out.written.samples()
-	r.refused = refused
-	block := fmt.Sprintf("%s: %d of %d samples were rejected", o.part.name, refused, r.counts.samples())
-	replace := ", or --replace to delete conflicting values on the server"
+	r.refused = r.counts.samples() - out.written.samples()
+	report.Refused += uint64(r.refused)
+	block := fmt.Sprintf("%s: %d of %d samples", o.part.name, r.refused, r.counts.samples())
 	if o.importer.stored != nil {
-		block, replace = fmt.Sprintf("%s: %d of %d samples of tenant %s were rejected", o.part.name, refused, r.counts.samples(), r.tenant), ""
+		block += " of tenant " + r.tenant
 	}
-	if !o.importer.cfg.ContinueOnError {
-		o.countLocked(r, out.written)
-		report.Refused += uint64(refused)
-		return fmt.Errorf("%s (the others of this request are stored; if they are too old, raise buckets.retention or give --from; otherwise use --continue-on-error to skip rejected samples%s): %w", block, replace, out.refusal)
+	block += " were rejected"
+	if r.refused > out.conflicts && !o.importer.cfg.ContinueOnError {
+		o.countLocked(r, out)
+		return fmt.Errorf("%s (the others of this request are stored; if they are too old, raise buckets.retention or give --from; otherwise use --continue-on-error to skip rejected samples): %w", block, out.refusal)
 	}
-	report.Refused += uint64(refused)
-	if len(report.Refusals) < refusalsListed {
+	if out.conflicts > 0 || r.refused == 0 {
+		o.loseLocked(out.refusal.Text)
+	}
+	if r.refused > 0 && len(report.Refusals) < refusalsListed {
 		report.Refusals = append(report.Refusals, block+": "+out.refusal.Text)
 	}
 	return nil
 }
 
+// lose records that the current part has lost a value, an exemplar or metadata.
+func (o *outbox) lose(what string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.loseLocked(what)
+}
+
+func (o *outbox) loseLocked(what string) {
+	o.part.lossy = true
+	if len(o.losses) < refusalsListed {
+		o.losses = append(o.losses, o.part.name+": "+what)
+	}
+}
+
+// lost returns an error that lists the first losses, if there are any. Call it after close.
+func (o *outbox) lost() error {
+	if len(o.losses) == 0 {
+		return nil
+	}
+	advice := "--replace overwrites the server's values"
+	if o.importer.stored != nil {
+		advice = "delete a value on the server to import another one"
+	}
+	return fmt.Errorf("%w (%s):\n%s", ErrDropped, advice, strings.Join(o.losses, "\n"))
+}
+
 // countLocked adds a finished request to the report.
-func (o *outbox) countLocked(r *request, written counts) {
+func (o *outbox) countLocked(r *request, out outcome) {
 	if r.counts.samples() == 0 {
 		return
 	}
 	report := &o.importer.report
-	report.Samples += uint64(written.samples())
-	report.Histograms += uint64(written.histograms)
+	stored := max(out.written.samples()-out.otherScraper, 0)
+	report.Samples += uint64(stored)
+	report.Histograms += uint64(min(out.written.histograms, stored))
+	report.OtherScraper += uint64(out.written.samples() - stored)
 	report.Requests++
 	report.Bytes += uint64(len(r.body))
 }

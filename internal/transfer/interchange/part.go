@@ -36,8 +36,8 @@ type part struct {
 	done    bool
 	// rewritten means that the server may have changed series.
 	rewritten bool
-	// damage is what was skipped, if the part must not be sent again after a repair.
-	damage string
+	// lossy means that a value, an exemplar or metadata was dropped. The next run then sends the whole part again.
+	lossy bool
 }
 
 // blockShare is the number of a block in the report, and how much of a part's samples it has, from 0 to 1.
@@ -53,6 +53,8 @@ type source interface {
 	each(ctx context.Context, after uint64, do func(*blockmerge.Series) error) error
 	// eachBlock passes the series of each block, and the times of the block in the part.
 	eachBlock(ctx context.Context, do func(ownSeries, blockmerge.Span) error) error
+	// sendExtras sends the exemplars and metadata.
+	sendExtras(ctx context.Context, w *seriesWriter) error
 	// attempt calls read, and again after a temporary error.
 	attempt(ctx context.Context, read func(context.Context) error) error
 	// hasDeltas reports whether the series that each has passed are of a tenant that is known to have deltas.

@@ -73,6 +73,8 @@ type outcome struct {
 	written counts
 	// refusal is the server's 400, or nil if it accepted everything.
 	refusal *StatusError
+	// otherScraper and conflicts count the samples of writepath.OtherScraperHeader and writepath.ConflictsHeader.
+	otherScraper, conflicts int
 	// rewrites means that the tenant's settings change or drop series.
 	rewrites bool
 	// takesMarks means that the answer has writepath.TakesMarks.
@@ -122,6 +124,8 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 		s.warnOfStarts(r.deltas)
 	}
 	o, sent := outcome{written: written, rewrites: resp.Header.Get(writepath.RewritesHeader) != ""}, r.counts
+	o.otherScraper, _ = strconv.Atoi(resp.Header.Get(writepath.OtherScraperHeader)) // an absent one means 0
+	o.conflicts, _ = strconv.Atoi(resp.Header.Get(writepath.ConflictsHeader))
 	o.destination.Cluster = resp.Header.Get(quorate.ClusterHeader)
 	if tenant := resp.Header.Get(writepath.TenantHeader); tenant != s.endpoint.Tenant {
 		o.destination.Tenant = tenant

@@ -68,27 +68,29 @@ func TestExternalLabelsBecomeLabels(t *testing.T) {
 		want     []string
 	}{
 		"all": {want: []string{
-			`{__name__="up", cluster="eu", job="a", replica="0"}`, `{__name__="up", cluster="own", job="b", replica="0"}`,
-			`{__name__="up", cluster="own", job="b", replica="1"}`, `{__name__="up", cluster="own", job="b"}`,
-			`{__name__="up", cluster="us", job="a", replica="0"}`, `{__name__="up", cluster="us", job="a", replica="1"}`, `{__name__="up", job="a"}`,
+			`{__name__="up", cluster="eu", job="a", replica="0"}`, `{__name__="up", cluster="eu", job="b", replica="0"}`, `{__name__="up", cluster="own", job="b"}`,
+			`{__name__="up", cluster="us", job="a", replica="0"}`, `{__name__="up", cluster="us", job="a", replica="1"}`,
+			`{__name__="up", cluster="us", job="b", replica="0"}`, `{__name__="up", cluster="us", job="b", replica="1"}`, `{__name__="up", job="a"}`,
 		}},
 		"but the replica's": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}}, want: []string{
-			`{__name__="up", cluster="eu", job="a"}`, `{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`, `{__name__="up", job="a"}`,
+			`{__name__="up", cluster="eu", job="a"}`, `{__name__="up", cluster="eu", job="b"}`, `{__name__="up", cluster="own", job="b"}`,
+			`{__name__="up", cluster="us", job="a"}`, `{__name__="up", cluster="us", job="b"}`, `{__name__="up", job="a"}`,
 		}},
 		"with one for those that lack it": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}, Added: map[string]string{"cluster": "home"}}, want: []string{
-			`{__name__="up", cluster="eu", job="a"}`, `{__name__="up", cluster="home", job="a"}`, `{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`,
+			`{__name__="up", cluster="eu", job="a"}`, `{__name__="up", cluster="eu", job="b"}`, `{__name__="up", cluster="home", job="a"}`,
+			`{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`, `{__name__="up", cluster="us", job="b"}`,
 		}},
 		"selected by the added one": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}, Added: map[string]string{"cluster": "home"}}, match: []string{`{cluster="home"}`}, want: []string{
 			`{__name__="up", cluster="home", job="a"}`,
 		}},
 		"selected by the one that is dropped": {external: blockmerge.ExternalLabels{Replica: []string{"replica"}}, match: []string{`{replica="1"}`}, want: []string{
-			`{__name__="up", cluster="own", job="b"}`, `{__name__="up", cluster="us", job="a"}`,
+			`{__name__="up", cluster="us", job="a"}`, `{__name__="up", cluster="us", job="b"}`,
 		}},
 		"selected by those that are not taken": {external: blockmerge.ExternalLabels{Only: []string{}}, match: []string{`{cluster="eu",replica="0"}`}, want: []string{
 			`{__name__="up", job="a"}`,
 		}},
 		"selected by them": {match: []string{`{cluster="us",replica!="1"}`, `{cluster="own",replica="1"}`}, want: []string{
-			`{__name__="up", cluster="own", job="b", replica="1"}`, `{__name__="up", cluster="us", job="a", replica="0"}`,
+			`{__name__="up", cluster="us", job="a", replica="0"}`, `{__name__="up", cluster="us", job="b", replica="0"}`,
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

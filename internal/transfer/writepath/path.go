@@ -31,8 +31,9 @@ type Sender struct {
 	Backfill bool
 	// Import means that the sender has set that header, so HA deduplication drops nothing.
 	Import bool
-	// Stream means that the request may have no end. It meets the tenant's rates again
+	// Stream means that the request has lines, and may have no end. It meets the tenant's rates again
 	// whenever it has exceeded the size or the time that a remote write request may have.
+	// It is a wire.ImportOfLines.
 	Stream bool
 }
 

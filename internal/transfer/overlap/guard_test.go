@@ -1,0 +1,241 @@
+package overlap
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/tsdb/tsdbutil"
+	"github.com/prometheus/prometheus/util/teststorage"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+const now = noon + 6*hour
+
+// store is a Prometheus storage. Like a set without a budget for lookups, it keeps the first value and compares none.
+type store struct {
+	db      *teststorage.TestStorage
+	failure error // of reads
+
+	mu    sync.Mutex
+	reads int
+}
+
+func newGuard(t *testing.T) (*Guard, *store) {
+	t.Helper()
+	s := &store{db: teststorage.New(t, func(o *tsdb.Options) { o.OutOfOrderTimeWindow = 24 * hour })}
+	return &Guard{Next: s, Reader: s, Now: func() time.Time { return time.UnixMilli(now) }, Logger: slog.New(slog.DiscardHandler)}, s
+}
+
+func (s *store) Querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reads++; s.failure != nil {
+		return nil, s.failure
+	}
+	return s.db.Querier(mint, maxt)
+}
+
+func (s *store) Append(ctx context.Context, _ quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
+	app := s.db.Appender(ctx)
+	for i, series := range in.Labels.(labelList) {
+		have, err := s.samples(ctx, series)
+		if err != nil {
+			return wire.WriteResult{}, err
+		}
+		from, to := in.RowsOf(i)
+		for at := from.FloatEnd; at < to.FloatEnd && err == nil; at++ {
+			if n := scrapes(have).search(in.Timestamps[at]); n == len(have) || have[n].T != in.Timestamps[at] {
+				_, err = app.Append(0, series, in.Timestamps[at], in.Values[at])
+			}
+		}
+		for _, h := range in.Histograms[from.HistogramEnd:to.HistogramEnd] {
+			decoded, _, invalid := wire.DecodeHistogram(h.Encoded)
+			_, rejected := app.AppendHistogram(0, series, h.Timestamp, decoded, nil)
+			err = errors.Join(err, invalid, rejected)
+		}
+		if err != nil {
+			return wire.WriteResult{}, err
+		}
+	}
+	in.Tally.Add(ledger.Unchecked, len(in.Timestamps)+len(in.Histograms), nil)
+	return wire.WriteResult{Floats: len(in.Timestamps), Histograms: len(in.Histograms)}, app.Commit()
+}
+
+func (s *store) samples(ctx context.Context, series labels.Labels) (all []Sample, _ error) {
+	q, err := s.db.Querier(0, 2*now)
+	if err != nil {
+		return nil, err
+	}
+	set := q.Select(ctx, false, nil, labels.MustNewMatcher(labels.MatchEqual, labels.MetricName, series.Get(labels.MetricName)))
+	for set.Next() {
+		it := set.At().Iterator(nil)
+		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+			all = append(all, sampleAt(it, kind))
+		}
+	}
+	return all, errors.Join(set.Err(), q.Close())
+}
+
+// labelList is the wire.LabelSource of a request.
+type labelList []labels.Labels
+
+func (l labelList) CanonicalLabels(dst []byte, i int) ([]byte, error) {
+	l[i].Range(func(l labels.Label) { dst = wire.AppendLabel(dst, l.Name, l.Value) })
+	return dst, nil
+}
+
+func counterName() labels.Labels { return labels.FromStrings(labels.MetricName, "requests_total") }
+
+// requestOf returns a request in which each list of samples is a sender of the same counter.
+func requestOf(kind wire.Import, senders ...[]Sample) *wire.WriteRequest {
+	in := &wire.WriteRequest{Import: kind, Backfill: kind != wire.ImportOfLines, Tally: new(ledger.Tally), Labels: labelList{}}
+	for _, samples := range senders {
+		addSeries(in, counterName(), samples)
+	}
+	return in
+}
+
+func addSeries(in *wire.WriteRequest, series labels.Labels, samples []Sample) {
+	for _, s := range samples {
+		in.Timestamps, in.Values = append(in.Timestamps, s.T), append(in.Values, s.V)
+	}
+	in.Series = append(in.Series, wire.RequestSeries{Key: wire.SeriesKey{Lo: uint64(len(in.Series))}, FloatEnd: uint32(len(in.Timestamps))})
+	in.Labels = append(in.Labels.(labelList), series)
+}
+
+func requireStored(t *testing.T, s *store, want []Sample) {
+	t.Helper()
+	got, err := s.samples(t.Context(), counterName())
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
+func mustAppend(t *testing.T, g *Guard, in *wire.WriteRequest) wire.WriteResult {
+	t.Helper()
+	result, err := g.Append(t.Context(), 1, in)
+	require.NoError(t, err)
+	return result
+}
+
+func TestOnlyTheToolTakesLeftOutSamplesForStored(t *testing.T) {
+	live, history := scraped(noon+hour, noon+2*hour, minute, 2*second), scraped(noon+second, noon+2*hour, minute, 0)
+	want := append(history[:60:60], live...)
+	for _, kind := range []wire.Import{wire.ImportOfScrapes, wire.ImportOfStored, wire.ImportOfLines} {
+		g, s := newGuard(t)
+		mustAppend(t, g, requestOf(wire.NoImport, live))
+		require.Zero(t, s.reads)
+		for range 2 {
+			in := requestOf(kind, history)
+			result, err := g.Append(t.Context(), 1, in)
+			requireStored(t, s, want)
+			require.Equal(t, 60, in.Tally.Of(ledger.OtherScraper).Samples)
+			if kind == wire.ImportOfLines {
+				require.Equal(t, quorate.Invalid, quorate.KindOf(err))
+				require.ErrorContains(t, err, `series {__name__="requests_total"} has the samples of another scraper around 2024-10-04T13:00:01`)
+				require.Equal(t, wire.WriteResult{Floats: 60, Refused: 60, FirstRefused: 1}, result)
+				continue
+			}
+			require.NoError(t, err)
+			require.Equal(t, wire.WriteResult{Floats: 120}, result)
+		}
+	}
+}
+
+func TestReplicasWhoseLabelsBecomeEqualDoNotMix(t *testing.T) {
+	first, other := scraped(noon, noon+hour, minute, 2*second), scraped(noon+second, noon+hour, minute, 0)
+	g, s := newGuard(t)
+	mustAppend(t, g, requestOf(wire.ImportOfScrapes, first, other))
+	requireStored(t, s, first)
+
+	g, s = newGuard(t)
+	var requests sync.WaitGroup
+	errs := make([]error, 2)
+	for n, samples := range [][]Sample{first, other} {
+		requests.Go(func() { _, errs[n] = g.Append(t.Context(), 1, requestOf(wire.ImportOfScrapes, samples)) })
+	}
+	requests.Wait()
+	require.NoError(t, errors.Join(errs...))
+	got, err := s.samples(t.Context(), counterName())
+	require.NoError(t, err)
+	require.Contains(t, [][]Sample{first, other}, got)
+}
+
+func TestADifferentValueIsRejected(t *testing.T) {
+	wide := func(samples []Sample) *wire.WriteRequest {
+		in := requestOf(wire.ImportOfLines, samples)
+		for n := range 2 * fewSeries {
+			addSeries(in, labels.FromStrings(labels.MetricName, "up"+strconv.Itoa(n)), samples[:1])
+		}
+		return in
+	}
+	for name, c := range map[string]struct {
+		at      int64
+		request func([]Sample) *wire.WriteRequest
+	}{
+		"of the tool":          {noon, func(s []Sample) *wire.WriteRequest { return requestOf(wire.ImportOfScrapes, s) }},
+		"in old lines":         {noon, func(s []Sample) *wire.WriteRequest { return requestOf(wire.ImportOfLines, s) }},
+		"in fresh lines":       {now - minute, func(s []Sample) *wire.WriteRequest { return requestOf(wire.ImportOfLines, s) }},
+		"among a lot of lines": {noon, wide},
+	} {
+		g, s := newGuard(t)
+		stored := []Sample{{T: c.at, V: 1}, {T: c.at + second, V: 2}}
+		mustAppend(t, g, c.request(stored))
+		mustAppend(t, g, c.request(stored))
+		_, err := g.Append(t.Context(), 1, c.request([]Sample{{T: c.at, V: 9}, {T: c.at + 2*second, V: 3}}))
+		require.Equal(t, quorate.Invalid, quorate.KindOf(err), name)
+		require.ErrorContains(t, err, "has another value or start time at "+quorate.FormatTime(c.at), name)
+		requireStored(t, s, append(stored, Sample{T: c.at + 2*second, V: 3}))
+	}
+	g, s := newGuard(t)
+	_, err := g.Append(t.Context(), 1, requestOf(wire.ImportOfLines, []Sample{{T: noon, V: 1}, {T: noon + second, V: 2}, {T: noon, V: 9}}))
+	require.ErrorContains(t, err, "has another value", "in the same request")
+	requireStored(t, s, []Sample{{T: noon, V: 1}, {T: noon + second, V: 2}})
+}
+
+func TestHistogramsAreComparedToo(t *testing.T) {
+	g, _ := newGuard(t)
+	histograms := func(offset, first int64) *wire.WriteRequest {
+		in := requestOf(wire.ImportOfScrapes, nil)
+		for n := range int64(10) {
+			encoded := wire.AppendHistogram(nil, tsdbutil.GenerateTestHistogram(first+n))
+			in.Histograms = append(in.Histograms, wire.RequestHistogram{Timestamp: noon + offset + n*minute, Encoded: encoded})
+		}
+		in.Series[0].HistogramEnd = 10
+		return in
+	}
+	mustAppend(t, g, histograms(0, 100))
+	mustAppend(t, g, histograms(0, 100))
+	other := histograms(second, 99)
+	require.Equal(t, 10, mustAppend(t, g, other).Histograms)
+	require.Equal(t, 10, other.Tally.Of(ledger.OtherScraper).Samples)
+	result, err := g.Append(t.Context(), 1, histograms(0, 101))
+	require.ErrorContains(t, err, "one of 10 samples")
+	require.Equal(t, 10, result.Refused)
+}
+
+func TestOnlyALiveSenderWritesWithoutALookup(t *testing.T) {
+	g, s := newGuard(t)
+	s.failure = errors.New("the set has no leader")
+	old := Sample{T: noon, V: 1}
+	for _, kind := range []wire.Import{wire.ImportOfScrapes, wire.ImportOfLines} {
+		_, err := g.Append(t.Context(), 1, requestOf(kind, []Sample{old}))
+		require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
+		requireStored(t, s, nil)
+	}
+	live := []Sample{old, {T: now, V: 2}}
+	mustAppend(t, g, requestOf(wire.ImportOfLines, live))
+	requireStored(t, s, live)
+}

@@ -1,0 +1,241 @@
+package overlap
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/lookup"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// request is the work of one call of Guard.Append.
+type request struct {
+	in  *wire.WriteRequest
+	now int64 // ms
+	// oldest and newest are the times (ms) of its samples.
+	oldest, newest int64
+
+	// series are those with valid labels and samples. names has their canonical labels, in the same order.
+	series []*series
+	names  []string
+}
+
+func newRequest(in *wire.WriteRequest, now time.Time) *request {
+	q := &request{in: in, now: now.UnixMilli(), oldest: math.MaxInt64, newest: math.MinInt64}
+	for _, t := range in.Timestamps {
+		q.oldest, q.newest = min(q.oldest, t), max(q.newest, t)
+	}
+	for i := range in.Histograms {
+		t := in.Histograms[i].Timestamp
+		q.oldest, q.newest = min(q.oldest, t), max(q.newest, t)
+	}
+	return q
+}
+
+// isLive reports whether the sender has fresh samples, and does not say that it sends old data.
+func (q *request) isLive() bool {
+	return !q.in.Backfill && max(q.newest, q.in.Newest) > q.now-freshFor.Milliseconds()
+}
+
+func (q *request) timeout() time.Duration {
+	if q.isLive() {
+		return liveLookupTimeout
+	}
+	return lookupTimeout
+}
+
+// mayBeHistory reports whether the samples must be compared before they are stored. That takes the labels of
+// all series. So it is left out for lines that are all fresh, or that have too few samples of each series to show an interval.
+func (q *request) mayBeHistory() bool {
+	if q.in.Import != wire.ImportOfLines {
+		return true
+	}
+	if !q.in.Backfill && q.oldest > q.now-freshFor.Milliseconds() {
+		return false
+	}
+	limit := max(fewSeries, (len(q.in.Timestamps)+len(q.in.Histograms))/minScrapes)
+	keys := make(map[wire.SeriesKey]struct{})
+	for i := range q.in.Series {
+		if keys[q.in.Series[i].Key] = struct{}{}; len(keys) > limit {
+			return false
+		}
+	}
+	return true
+}
+
+// group collects the samples of each series. A request may have it several times, also under labels that only become equal here.
+func (q *request) group() error {
+	type sender struct {
+		of     *series
+		number int32
+	}
+	senders, byName := map[wire.SeriesKey]sender{}, map[string]*series{}
+	for i := range q.in.Series {
+		key := q.in.Series[i].Key
+		from, known := senders[key]
+		if !known {
+			canonical, err := q.in.Labels.CanonicalLabels(nil, i)
+			if quorate.KindOf(err) == quorate.Unavailable {
+				return err
+			}
+			if err != nil {
+				continue // the Appender rejects the series
+			}
+			if byName[string(canonical)] == nil {
+				byName[string(canonical)] = new(series)
+			}
+			from.of = byName[string(canonical)]
+			from.number, from.of.senders = from.of.senders, from.of.senders+1
+			senders[key] = from
+		}
+		from.of.add(q.in, i, from.number)
+	}
+	maps.DeleteFunc(byName, func(_ string, s *series) bool { return len(s.rows) == 0 })
+	q.names = slices.Sorted(maps.Keys(byName))
+	for _, name := range q.names {
+		s := byName[name]
+		slices.SortStableFunc(s.rows, func(a, b row) int { return cmp.Compare(a.T, b.T) })
+		s.canonical, q.series = name, append(q.series, s)
+	}
+	return nil
+}
+
+// read compares all series with their stored samples, and keeps those within a margin (ms) of the request's.
+func (q *request) read(ctx context.Context, r Reader, tenant quorate.TenantID, margin int64) error {
+	if len(q.series) == 0 {
+		return nil
+	}
+	mint, maxt := shifted(q.oldest, -margin), shifted(q.newest, margin)
+	querier, err := r.Querier(ctx, tenant, mint, maxt)
+	if err != nil {
+		return err
+	}
+	defer querier.Close() //nolint:errcheck // only read from
+	for some := range slices.Chunk(q.series, fewSeries) {
+		wanted := make(lookup.Series, len(some))
+		for n, s := range some {
+			wanted[s.canonical] = []int{n}
+		}
+		matchers, err := wanted.Matchers()
+		if err != nil {
+			return err
+		}
+		set := querier.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt}, matchers...)
+		for set.Next() {
+			for _, n := range wanted.Positions(set.At().Labels()) {
+				if err := some[n].read(q.in, set.At().Iterator(nil), margin); err != nil {
+					return err
+				}
+			}
+		}
+		if err := cmp.Or(set.Err(), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// shifted adds to a time that may be anything, without an overflow.
+func shifted(t, by int64) int64 {
+	const far = 1 << 62
+	return min(max(t, -far), far) + by
+}
+
+// judge decides about the samples at new times.
+func (q *request) judge() {
+	for _, s := range q.series {
+		s.judge(q.in, Rule{Complementary: q.in.Import != wire.ImportOfScrapes, Now: q.now})
+	}
+}
+
+// each calls do for the rows that are not passed on.
+func (q *request) each(do func(*series, *row)) {
+	for _, s := range q.series {
+		for n := range s.rows {
+			if s.rows[n].dropped != "" {
+				do(s, &s.rows[n])
+			}
+		}
+	}
+}
+
+// rest returns the request without the dropped rows.
+func (q *request) rest() *wire.WriteRequest {
+	var floats, histograms []bool
+	q.each(func(_ *series, r *row) {
+		if floats == nil {
+			floats, histograms = make([]bool, len(q.in.Timestamps)), make([]bool, len(q.in.Histograms))
+		}
+		if r.histogram {
+			histograms[r.at] = true
+			return
+		}
+		floats[r.at] = true
+	})
+	if floats == nil {
+		return q.in
+	}
+	return q.in.Without(floats, histograms, make([]bool, len(q.in.Exemplars)))
+}
+
+// rejection names a dropped row, and the position of its series in the request.
+type rejection struct {
+	position int
+	text     string
+}
+
+func rejectionOf(s *series, r *row) *rejection {
+	form := "series %s has another value or start time at %s, which stays"
+	if r.dropped == ledger.OtherScraper {
+		form = "series %s has the samples of another scraper around %s, and a mixture of both would be wrong"
+	}
+	return &rejection{int(r.position), fmt.Sprintf(form, s.labels(), quorate.FormatTime(r.T))}
+}
+
+// firstConflict returns a row whose time has another value, or nil.
+func (q *request) firstConflict() (first *rejection) {
+	q.each(func(s *series, r *row) {
+		if first == nil {
+			first = rejectionOf(s, r)
+		}
+	})
+	return first
+}
+
+// account adds the dropped rows to what the Appender has returned for the others.
+func (q *request) account(result wire.WriteResult, err error) (wire.WriteResult, error) {
+	var first *rejection
+	rejected := 0
+	q.each(func(s *series, r *row) {
+		q.in.Tally.Add(r.dropped, 1, func() string { return rejectionOf(s, r).text })
+		switch {
+		case r.dropped != ledger.OtherScraper || q.in.Import == wire.ImportOfLines:
+			if rejected++; first == nil || int(r.position) < first.position {
+				first = rejectionOf(s, r)
+			}
+			if q.in.Refused != nil {
+				q.in.Refused(int(r.position))
+			}
+		case r.histogram:
+			result.Histograms++
+		default:
+			result.Floats++
+		}
+	})
+	if first == nil {
+		return result, err
+	}
+	if result.Refused += rejected; err == nil {
+		result.FirstRefused = first.position + 1
+	}
+	return result, also(err, describeRejected(first.text, rejected))
+}

@@ -1,0 +1,239 @@
+package overlap
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/internal/deltamark"
+)
+
+const (
+	// LongestInterval (ms) is the most that is assumed between two scrapes.
+	LongestInterval = int64(10 * time.Minute / time.Millisecond)
+	// ClockSkew (ms) is how far the clocks of two scrapers may differ without a false reset.
+	ClockSkew = int64(time.Minute / time.Millisecond)
+	// minScrapes is the number of samples that it takes to show a steady interval.
+	minScrapes = 3
+)
+
+// Sample is what a Rule knows of a sample. Times are in ms. The V of a histogram is its Level.
+type Sample struct {
+	T, Start int64
+	V        float64
+}
+
+// Level returns the value that stands for a histogram: its count, unless it is a staleness marker.
+func Level(count, sum float64) float64 {
+	if value.IsStaleNaN(sum) {
+		return sum
+	}
+	return count
+}
+
+// HasCounterName reports whether a metric is a counter by Prometheus' conventions.
+func HasCounterName(series labels.Labels) bool {
+	name := series.Get(labels.MetricName)
+	return slices.ContainsFunc([]string{"_total", "_count", "_sum", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+}
+
+// SafeDistance returns the time (ms) within which a slow scrape or the clocks can make a counter seem to fall.
+func SafeDistance(interval int64) int64 { return max(interval*3/2, ClockSkew) }
+
+// Rule decides which new samples of a series must not join those that it has.
+//
+// Two senders are different scrapers if both have a steady interval, and the samples of one fall between those of
+// the other. Then new samples are taken only in the gaps. Beside that, no new sample may cause a false reset.
+type Rule struct {
+	// Counter means that the series' name or type suggests a counter.
+	Counter bool
+	// Complementary means that one sender's samples may come in several parts, such as the readings of the full
+	// and of the half hours. Samples on a common grid are then joined, unless a counter would fall.
+	Complementary bool
+	// Now (ms), unless 0, lets a scraper whose samples reach the present keep the time that follows.
+	Now int64
+}
+
+// Intruders returns the positions of the incoming samples that must be left out. Both lists are in order of time,
+// each without equal times. Samples at times that the series already has are never intruders.
+func (r Rule) Intruders(have, incoming []Sample) (positions []int) {
+	c := compare(have, incoming)
+	if len(c.others) == 0 || areDeltas(incoming) {
+		return nil
+	}
+	c.judge(r)
+	next := 0 // in c.others
+	for n, s := range incoming {
+		for next < len(c.others) && c.others[next].T < s.T {
+			next++
+		}
+		if !c.known[n] && c.intrudes(s, next) {
+			positions = append(positions, n)
+		}
+	}
+	return positions
+}
+
+// areDeltas reports whether most samples start where the one before them ends, or are marked as deltas.
+func areDeltas(samples []Sample) bool {
+	deltas := 0
+	for n, s := range samples {
+		if deltamark.IsMarked(s.Start) || n > 0 && s.Start != 0 && s.Start >= samples[n-1].T {
+			deltas++
+		}
+	}
+	return 2*deltas >= len(samples)
+}
+
+// comparison has the samples of two senders of a series, without staleness markers.
+type comparison struct {
+	// own are the incoming samples. others are those that the series has, except for copies of own ones.
+	own, others scrapes
+	// known says for each incoming sample whether the series has one at its time.
+	known []bool
+	// afterCopy says for each of others whether a copy lies between it and the one before.
+	afterCopy []bool
+
+	// counter means that a slight fall is a false reset.
+	counter bool
+	// taken says for each n whether another scraper has the time between others[n-1] and others[n].
+	// The last entry is for the time after all of them.
+	taken []bool
+	// twoScrapers means that some time is taken.
+	twoScrapers bool
+}
+
+func compare(have, incoming []Sample) *comparison {
+	c := &comparison{known: make([]bool, len(incoming))}
+	n, copied := 0, false
+	for _, s := range have {
+		for n < len(incoming) && incoming[n].T < s.T {
+			n++
+		}
+		known := n < len(incoming) && incoming[n].T == s.T
+		if known {
+			c.known[n] = true
+		}
+		switch {
+		case value.IsStaleNaN(s.V):
+		case known && math.Float64bits(incoming[n].V) == math.Float64bits(s.V):
+			copied = true
+		default:
+			c.others, c.afterCopy = append(c.others, s), append(c.afterCopy, copied)
+			copied = false
+		}
+	}
+	if len(c.others) > 0 {
+		c.own = slices.DeleteFunc(slices.Clone(incoming), func(s Sample) bool { return value.IsStaleNaN(s.V) })
+	}
+	return c
+}
+
+// judge finds out whether the series is a counter, and which times another scraper has.
+func (c *comparison) judge(r Rule) {
+	c.taken = make([]bool, len(c.others)+1)
+	ownSteady, othersSteady := c.own.isSteady(), c.others.isSteady()
+	c.counter = (ownSteady || othersSteady) && r.isCounter(c.own, c.others)
+	if !ownSteady || !othersSteady {
+		return
+	}
+	for first, end := 0, 0; first < len(c.others); first = end {
+		end = c.endOfRun(first)
+		if end-first < minScrapes || !c.interleaves(first, end, r.Complementary) {
+			continue
+		}
+		c.twoScrapers = true
+		for n := first + 1; n < end; n++ {
+			c.taken[n] = true
+		}
+		if end == len(c.others) && r.Now != 0 {
+			c.taken[end] = r.Now-c.others[end-1].T <= 2*c.others.interval(end-1)+ClockSkew
+		}
+	}
+}
+
+// endOfRun returns the end of those others from first on between which no scrape is missing, and no copy lies.
+func (c *comparison) endOfRun(first int) (end int) {
+	for end = first + 1; end < len(c.others); end++ {
+		interval := min(c.others.interval(end-1), c.others.interval(end))
+		if c.afterCopy[end] || 2*(c.others[end].T-c.others[end-1].T) > 3*interval {
+			break
+		}
+	}
+	return end
+}
+
+// interleaves reports whether own samples of another scraper lie within a run of others. A single one may be a stray.
+func (c *comparison) interleaves(first, end int, complementary bool) bool {
+	next, found := first+1, 0
+	for n := c.own.search(c.others[first].T); n < len(c.own) && c.own[n].T < c.others[end-1].T; n++ {
+		for c.others[next].T <= c.own[n].T {
+			next++
+		}
+		if c.isForeign(n, c.others[next-1], c.others[next], complementary) {
+			found++
+		}
+	}
+	return found > 1
+}
+
+// isForeign reports whether own sample n cannot be of the scraper whose neighbouring samples enclose it.
+func (c *comparison) isForeign(n int, before, after Sample, complementary bool) bool {
+	s := c.own[n]
+	distance, interval := min(s.T-before.T, after.T-s.T), min(after.T-before.T, c.own.interval(n))
+	switch {
+	case distance <= 0 || interval <= 0:
+		return false
+	case n > 0 && c.own[n-1].T == before.T: // the senders disagree about that time
+		return true
+	case c.counter && (fallsSlightly(before, s) || fallsSlightly(s, after)):
+		return true
+	case complementary && 12*distance%interval == 0: // halves, thirds or quarters of the interval
+		return false
+	}
+	return 4*distance < 3*interval
+}
+
+// intrudes judges a new sample that lies just before others[next].
+func (c *comparison) intrudes(s Sample, next int) bool {
+	if c.taken[next] || value.IsStaleNaN(s.V) {
+		return c.taken[next]
+	}
+	if !c.twoScrapers && !c.counter {
+		return false
+	}
+	own := c.own.interval(c.own.search(s.T))
+	if next > 0 && c.collide(c.others[next-1], s, min(own, c.others.interval(next-1))) {
+		return true
+	}
+	return next < len(c.others) && c.collide(s, c.others[next], min(own, c.others.interval(next)))
+}
+
+// collide reports whether an own sample and another one are too near to be neighbours.
+func (c *comparison) collide(earlier, later Sample, interval int64) bool {
+	distance, falls := later.T-earlier.T, c.counter && fallsSlightly(earlier, later)
+	switch {
+	case c.twoScrapers && falls:
+		return distance < SafeDistance(interval)
+	case c.twoScrapers:
+		return 2*distance <= interval
+	}
+	return falls && 10*distance < 9*interval // one scraper's samples are a whole interval apart
+}
+
+// fallsSlightly reports whether a value falls, and not as far as that of a counter which starts again.
+func fallsSlightly(earlier, later Sample) bool { return later.V < earlier.V && later.V > earlier.V/2 }
+
+// isCounter reports whether two senders' samples are those of a counter. Without a hint, both must rise and never dip.
+func (r Rule) isCounter(own, others scrapes) bool {
+	ownRises, ownDips := own.steps()
+	otherRises, otherDips := others.steps()
+	if r.Counter {
+		return 10*(ownDips+otherDips) <= ownRises+otherRises
+	}
+	return ownDips+otherDips == 0 && min(ownRises, otherRises) >= minScrapes
+}
