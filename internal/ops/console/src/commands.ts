@@ -28,6 +28,6 @@ export function remoteWrite(address: URL): string {
     `remote_write:\n- url: ${address}`,
     ...header ? [`headers: {${header}: ${JSON.stringify(written())}}`] : [],
     ...user ? [`basic_auth: {username: ${JSON.stringify(user)}, password_file: quorate-token.txt}`] : [],
-    'send_exemplars: true', 'send_native_histograms: true', 'queue_config: {retry_on_http_429: true}',
+    'send_exemplars: true', 'send_native_histograms: true',
   ].join('\n  ');
 }
