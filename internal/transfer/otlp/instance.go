@@ -203,6 +203,9 @@ func (d *derivedInstance) addTo(p *point) {
 
 // pointIdentifies reports whether the current point has its own instance, or repeats its resource's attributes for some things.
 func (r *Request) pointIdentifies(things identity) bool {
+	if r.ofPoint.identifies&^ofObject == 0 { // as nearly always
+		return false
+	}
 	var repeated identity
 	for i := range r.ofPoint.n {
 		switch a := &r.ofPoint.slots[i]; {

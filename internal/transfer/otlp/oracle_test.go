@@ -299,6 +299,9 @@ func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 	if !slices.Equal(cold.keys, warm.keys) || !slices.EqualFunc(cold.samples, warm.samples, sample.equal) || cold.Outcome != warm.Outcome {
 		fail("with known series: %v\nwithout: %v", warm.samples, cold.samples)
 	}
+	if err := c.checkInstances(c.translators[settings], body, cold); err != nil {
+		fail("%v", err)
+	}
 	o := askOracle(t, settingsOf(settings), request.Metrics())
 	if o.incomparable {
 		return nil
@@ -322,6 +325,22 @@ func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 		fail("the warning is %q", cold.Warning)
 	}
 	c.requests, c.samples, c.rejected = c.requests+1, c.samples+len(want), c.rejected+o.Rejected
+	return nil
+}
+
+// checkInstances translates a body with derived instances. Equal keys must still mean equal labels, and no more points
+// may be rejected than without them.
+func (c *comparison) checkInstances(translator *Translator, body string, without *translation) error {
+	cold, err := translate(translator, body, allowAll(), map[wire.SeriesKey]string{})
+	warm, warmErr := translate(translator, body, allowAll(), c.known)
+	switch {
+	case err != nil || warmErr != nil:
+		return errors.Join(err, warmErr)
+	case !slices.EqualFunc(cold.samples, warm.samples, sample.equal):
+		return fmt.Errorf("with instances and known series: %v\nwithout known series: %v", warm.samples, cold.samples)
+	case cold.Rejected > without.Rejected:
+		return fmt.Errorf("with instances, %d points are rejected instead of %d", cold.Rejected, without.Rejected)
+	}
 	return nil
 }
 
