@@ -106,12 +106,17 @@ func (a *API) build() {
 	a.use = useCounter{a.config.Use, a.config.Now}
 	registry := features.NewRegistry()
 	a.registerFeatures(registry)
-	options := ParserOptions()
-	options.EnableExperimentalFunctions = true
-	a.parser = boundedParser{metricsql.NewParser(options), a.config.Limits}
+	a.parser = boundedParser{newParser(), a.config.Limits}
 	allowed := newExperiments(a.parser, a.config.Engine.ExperimentalFunctions)
 	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), allowed, a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried, a.use}
 	a.handler = a.newHandler(registry)
+}
+
+// newParser returns a parser that knows the experimental functions too.
+func newParser() parser.Parser {
+	options := ParserOptions()
+	options.EnableExperimentalFunctions = true
+	return metricsql.NewParser(options)
 }
 
 // ParserOptions are the PromQL options of a Prometheus server without feature flags: no

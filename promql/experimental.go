@@ -114,7 +114,16 @@ func (a *API) CheckFunctions(ctx context.Context, tenant, expression string) err
 	if err := a.find(ctx, r, []string{tenant}, nil); err != nil {
 		return err
 	}
-	if err := a.engine.experiments.check(withRequest(ctx, r), expression); err != nil {
+	return a.engine.experiments.checkFor(ctx, r, expression)
+}
+
+// CheckFunctions is API.CheckFunctions without a server. usual is EngineConfig.ExperimentalFunctions, and own the tenant's limit.
+func CheckFunctions(ctx context.Context, usual bool, own limits.Functions, expression string) error {
+	return newExperiments(newParser(), usual).checkFor(ctx, &request{functions: []limits.Functions{own}}, expression)
+}
+
+func (e experiments) checkFor(ctx context.Context, r *request, expression string) error {
+	if err := e.check(withRequest(ctx, r), expression); err != nil {
 		return quorate.Errorf(quorate.Invalid, "%w", err)
 	}
 	return nil

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -40,12 +41,12 @@ type configCheck struct {
 
 // Help returns the detailed help.
 func (*configCheck) Help() string {
-	return `Prints all errors of an invalid file, with line, setting and rule. For a valid file, prints the settings that differ from their defaults. Also checks the files that it refers to: certificates, the web configuration, rule files, the tenants file, the tokens file and the options of stores.
+	return `Prints all errors of an invalid file, with line, setting and rule. For a valid file, prints the settings that differ from their defaults. Also checks the files that it refers to: certificates, the web configuration, rule files, the tenants file, the tokens file and the options of stores. It asks no cluster, so it judges rules by the limits of the tenants file, and not by those that were set with ctl.
 
 The exit code is 0 if the file is valid, and 1 otherwise.`
 }
 
-func (c *configCheck) run(_ context.Context, p process) error {
+func (c *configCheck) run(ctx context.Context, p process) error {
 	settings, err := c.load(c.File)
 	if err != nil {
 		return err
@@ -65,20 +66,21 @@ func (c *configCheck) run(_ context.Context, p process) error {
 	if err := warnOfFile(p.stderr, tokens.Path, tokens.PatternWarnings()); err != nil {
 		return err
 	}
-	if err := node.CheckStores(&settings); err != nil {
+	if err := errors.Join(node.CheckStores(&settings), node.CheckAlerting(&settings)); err != nil {
 		return err
 	}
+	var declared registry.File
 	if file := settings.MultiTenancy.TenantsFile; file != "" {
-		content, err := registry.ReadFile(file)
-		if err != nil {
+		if declared, err = registry.ReadFile(file); err != nil {
 			return err
 		}
-		warnings := slices.Concat(doubtsOf(content), content.NameDoubts(nil), content.PatternWarnings())
+		warnings := slices.Concat(doubtsOf(declared), declared.NameDoubts(nil), declared.PatternWarnings())
 		if err := warnOfFile(p.stderr, file, warnings); err != nil {
 			return err
 		}
 	}
-	if err := node.CheckRuleFiles(&settings); err != nil {
+	warnings, err := node.CheckRuleFiles(ctx, &settings, declared)
+	if err := errors.Join(err, warnOfFile(p.stderr, settings.Ruler.Directory, warnings)); err != nil {
 		return err
 	}
 	return printSettings(p.stdout, c.File, config.Changes(config.Default(), settings))

@@ -90,7 +90,7 @@ func loadExample(t *testing.T, kind, content string) (err error) {
 	case kindTokens:
 		_, err = access.ReadFile(file)
 	case kindRules:
-		err = node.CheckRuleFiles(&settings)
+		_, err = node.CheckRuleFiles(t.Context(), &settings, registry.File{})
 	case kindBucket:
 		settings.Archive.URL, settings.Archive.OptionsFile = "s3://metrics/quorate", file
 		err = node.CheckStores(&settings)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -53,7 +54,7 @@ func TestAClusterEvaluatesItsRuleFiles(t *testing.T) {
 
 	const fault = "line 6: field rules not found"
 	save(1, object+"  rules: []\n")
-	if err := CheckRuleFiles(&settings[1]); err == nil || !strings.Contains(err.Error(), "a.yml: "+fault) {
+	if _, err := CheckRuleFiles(t.Context(), &settings[1], registry.File{}); err == nil || !strings.Contains(err.Error(), "a.yml: "+fault) {
 		t.Errorf("the check says %v", err)
 	}
 	testwait.Until(t, "the problems of another node's file", func() error {

@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -24,6 +26,8 @@ import (
 	"github.com/quorate/quorate/internal/ruler/notify"
 	"github.com/quorate/quorate/internal/ruler/ruledir"
 	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/promql"
@@ -56,17 +60,22 @@ func (s *ruleService) open(samples promql.Queryable, o Options) (err error) {
 	return nil
 }
 
+// notifyConfigOf returns where the alerts of rules go.
+func notifyConfigOf(s *config.Config) (notify.Config, error) {
+	external, err := config.ParseLabels(s.Ruler.ExternalLabels)
+	if err != nil {
+		return notify.Config{}, err
+	}
+	alerting, err := s.Alertmanagers()
+	return notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: s.Ruler.TenantLabel, Tenancy: tenancyOf(s)}, err
+}
+
 // newRuler returns what evaluates rules over the handlers, which are built later.
 func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Ruler, error) {
-	external, err := config.ParseLabels(s.settings.Ruler.ExternalLabels)
+	to, err := notifyConfigOf(s.settings)
 	if err != nil {
 		return nil, err
 	}
-	alerting, err := s.settings.Alertmanagers()
-	if err != nil {
-		return nil, err
-	}
-	to := notify.Config{Alerting: alerting, ExternalLabels: labels.FromMap(external), TenantLabel: s.settings.Ruler.TenantLabel, Tenancy: tenancyOf(s.settings)}
 	var externalURL *url.URL
 	if text := s.settings.Ruler.ExternalURL; text != "" {
 		if externalURL, err = url.Parse(text); err != nil {
@@ -152,12 +161,35 @@ func ruleDirectory(s *config.Config) ruledir.Directory {
 	return ruledir.Directory{Path: s.Ruler.Directory, ByTenant: s.MultiTenancy.Enabled}
 }
 
-// CheckRuleFiles returns the errors of the files in ruler.directory, if that is set.
-func CheckRuleFiles(s *config.Config) error {
-	if s.Ruler.Directory == "" {
-		return nil
+// CheckAlerting returns the error with which a node would not start for its Alertmanagers. It sends no request.
+func CheckAlerting(s *config.Config) error {
+	to, err := notifyConfigOf(s)
+	if err == nil {
+		_, err = notify.New(to, slog.New(slog.DiscardHandler), nil)
 	}
-	return ruleDirectory(s).Check()
+	return err
+}
+
+// CheckRuleFiles returns the errors that the files in ruler.directory get in a cluster that has only what the
+// settings and the tenants file declare. The warnings name tenants that an operator must have created.
+func CheckRuleFiles(ctx context.Context, s *config.Config, declared registry.File) (warnings []string, err error) {
+	if s.Ruler.Directory == "" {
+		return nil, nil
+	}
+	functions := make(map[string]limits.Functions)
+	err = ruleDirectory(s).Check(ctx, func(ctx context.Context, tenant, expression string) error {
+		if _, known := functions[tenant]; !known {
+			own, exists := declared.Tenants[tenant]
+			if !exists && !s.MultiTenancy.CreateTenants {
+				warnings = append(warnings, fmt.Sprintf("the rules of tenant %q apply only if it exists, since multi_tenancy.create_tenants is off", tenant))
+			}
+			l := limits.Defaults()
+			l.Apply(slices.Concat(declared.Limits, own.Limits))
+			functions[tenant] = l.Functions
+		}
+		return promql.CheckFunctions(ctx, s.Query.ExperimentalFunctions, functions[tenant], expression)
+	})
+	return warnings, err
 }
 
 // newRuleLoader returns what follows the rule directory.

@@ -52,11 +52,11 @@ func (c SetRules) apply(s *State, _ uint64) any {
 			groups++
 		}
 	}
-	if groups > MaxRuleGroups || size > MaxRuleBytes {
-		return Refuse(ReasonLimit, "the tenant would have %d rule groups with %d bytes, over the limits of %d and %d", groups, size, MaxRuleGroups, MaxRuleBytes)
+	if refused := checkRulesOfTenant(groups, size); refused != nil {
+		return refused
 	}
-	if all > MaxAllRuleBytes && len(c.Groups) > 0 {
-		return Refuse(ReasonLimit, "the rule groups of all tenants would have %d bytes, over the limit of %d", all, MaxAllRuleBytes)
+	if refused := checkAllRules(all); refused != nil && len(c.Groups) > 0 {
+		return refused
 	}
 	changed := len(removed)
 	for _, g := range removed {
@@ -68,6 +68,41 @@ func (c SetRules) apply(s *State, _ uint64) any {
 		}
 	}
 	return RulesResult{Index: s.Index, Changed: changed}
+}
+
+func checkRulesOfTenant(groups, size int) *Refusal {
+	if groups > MaxRuleGroups || size > MaxRuleBytes {
+		return Refuse(ReasonLimit, "the tenant would have %d rule groups with %d bytes, over the limits of %d and %d", groups, size, MaxRuleGroups, MaxRuleBytes)
+	}
+	return nil
+}
+
+func checkAllRules(size int) *Refusal {
+	if size > MaxAllRuleBytes {
+		return Refuse(ReasonLimit, "the rule groups of all tenants would have %d bytes, over the limit of %d", size, MaxAllRuleBytes)
+	}
+	return nil
+}
+
+// RuleTally judges groups as SetRules does in a cluster that has no others. The zero value is empty.
+type RuleTally struct {
+	groups, sizes map[string]int // by tenant
+	all           int
+}
+
+// Add adds a group of the tenant with a name. The error is a *Refusal if the cluster could not store all that was added.
+func (t *RuleTally) Add(tenant, namespace string, text RuleText) error {
+	if t.groups == nil {
+		t.groups, t.sizes = make(map[string]int), make(map[string]int)
+	}
+	t.groups[tenant]++
+	t.sizes[tenant] += len(text.Text)
+	t.all += len(text.Text)
+	g := RuleGroup{Namespace: namespace, RuleText: text}
+	if refused := cmp.Or(g.check(), checkRulesOfTenant(t.groups[tenant], t.sizes[tenant]), checkAllRules(t.all)); refused != nil {
+		return refused
+	}
+	return nil
 }
 
 // removes reports whether the command removes a group.

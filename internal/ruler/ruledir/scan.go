@@ -64,21 +64,6 @@ func (all files) digest() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Check returns the errors of all files that need no cluster to be seen.
-func (d Directory) Check() error {
-	all := d.scan(nil)
-	tenants := make(map[string]tenant)
-	for _, f := range all {
-		tenants[f.tenant] = tenant{name: f.tenant}
-	}
-	faults := newPlan(all, tenants, nil).faults
-	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(faults)) {
-		errs = append(errs, fmt.Errorf("%s: %w", filepath.Join(d.Path, name), faults[name]))
-	}
-	return errors.Join(errs...)
-}
-
 // scan reads all files. It parses those that differ from the last scan.
 func (d Directory) scan(last files) files {
 	s := scanner{Directory: d, last: last, found: make(files)}
