@@ -45,14 +45,14 @@
 
 {{- if dig "multi_tenancy" "enabled" false .Values.config }}
   {{- if and .Values.rules.files (not .Values.rules.tenant) }}
-    {{- fail "rules.files needs rules.tenant, because multi-tenancy is on" }}
+    {{- fail "rules.files needs rules.tenant, because multi_tenancy.enabled is set" }}
   {{- end }}
   {{- if and .Values.grafana.dataSource (not .Values.tokens.secret) }}
-    {{- fail "grafana.dataSource needs tokens.secret, because multi-tenancy is on: Grafana's token names the tenant" }}
+    {{- fail "grafana.dataSource needs tokens.secret, because multi_tenancy.enabled is set: Grafana's token names the tenant" }}
   {{- end }}
   {{- range .Values.rules.configMaps }}
     {{- if not .tenant }}
-      {{- fail (printf "rules.configMaps: %s needs a tenant, because multi-tenancy is on" .name) }}
+      {{- fail (printf "rules.configMaps: %s needs a tenant, because multi_tenancy.enabled is set" .name) }}
     {{- end }}
   {{- end }}
 {{- end }}
