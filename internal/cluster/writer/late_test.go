@@ -49,9 +49,11 @@ func TestProtocol15WithoutRoomOldRowsWait(t *testing.T) {
 				t.Errorf("%d rows are stored; want the %d current ones and the late ones of one shard", result.Floats, len(both))
 			}
 			expectRetry(t, result, err)
-			result, err = r.Append(t.Context(), r.Tenant, in) // this time, no shard finds room
-			expectRetry(t, result, err)
-			passed.Store(int64(30 * time.Minute))
+			for range 30 { // now no shard finds room
+				result, err = r.Append(t.Context(), r.Tenant, in)
+				expectRetry(t, result, err)
+				passed.Add(int64(time.Minute))
+			}
 			if result, err = r.Append(t.Context(), r.Tenant, in); c.comesAgain {
 				expectRetry(t, result, err)
 			} else if quorate.KindOf(err) != quorate.Invalid || result.Refused != len(both)-late || !strings.Contains(err.Error(), "1 overlays are open already") || !strings.Contains(err.Error(), "quorate import") {

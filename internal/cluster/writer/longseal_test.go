@@ -55,14 +55,16 @@ func TestProtocol15LateSamplesWaitForALongSeal(t *testing.T) {
 	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: 0=3`)
 
 	before, mixed := tries(), (&Sent{Metrics: []Metric{{l, []Float{{At(-3500), 2}, {At(1), 4}}}}}).Request()
-	passed.Store(int64(29 * time.Minute))
-	result, err := r.Append(t.Context(), r.Tenant, mixed)
-	expectRetry(t, result, err)
-	if tries() != before+1 {
-		t.Errorf("the next request took %v tries; want it to fail without waiting again", tries()-before)
+	for range 29 {
+		passed.Add(int64(time.Minute))
+		result, err := r.Append(t.Context(), r.Tenant, mixed)
+		expectRetry(t, result, err)
+	}
+	if tries() != before+29 {
+		t.Errorf("the next 29 requests took %v tries; want them to fail without waiting again", tries()-before)
 	}
 	passed.Store(int64(31 * time.Minute))
-	result, err = r.Append(t.Context(), r.Tenant, mixed)
+	result, err := r.Append(t.Context(), r.Tenant, mixed)
 	if quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), "being sealed") || result.Floats != 1 || result.Refused != 1 {
 		t.Errorf("got %+v, %v; want the fresh row stored and the late one rejected", result, err)
 	}

@@ -21,8 +21,10 @@ const (
 	// maxBlocked is for how long old rows may block the queue of a sender that has fresh samples too. It
 	// outlasts the seal of a large day, and is well below the two hours that Prometheus' log lasts at least.
 	maxBlocked = 30 * time.Minute
-	// waitMemory is the time without a waiting request after which a wait is forgotten.
-	waitMemory = time.Hour
+	// waitMemory is the time without a waiting request after which a wait is over. A blocked sender retries sooner.
+	waitMemory = 2 * time.Minute
+	// blockedMemory replaces it once a wait has lasted maxBlocked, since senders then no longer retry.
+	blockedMemory = time.Hour
 	// retrySeal is when the client may retry a request that stopped waiting.
 	retrySeal = 5 * time.Second
 	// upToDate is the largest age of a request's newest sample at which the sender
@@ -41,6 +43,13 @@ type waits struct {
 
 type wait struct{ since, last time.Time }
 
+func (w wait) isOver(now time.Time) bool {
+	if w.last.Sub(w.since) >= maxBlocked {
+		return now.Sub(w.last) > blockedMemory
+	}
+	return now.Sub(w.last) > waitMemory
+}
+
 // forRoom stands for the sets that cannot be opened yet, or have no memory yet.
 const forRoom quorate.ReplicaSetID = 0
 
@@ -48,7 +57,7 @@ const forRoom quorate.ReplicaSetID = 0
 func (w *waits) note(set quorate.ReplicaSetID, now time.Time) (since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.sets, func(_ quorate.ReplicaSetID, other wait) bool { return now.Sub(other.last) > waitMemory })
+	maps.DeleteFunc(w.sets, func(_ quorate.ReplicaSetID, other wait) bool { return other.isOver(now) })
 	since = now
 	if known, ok := w.sets[set]; ok {
 		since = known.since
@@ -60,7 +69,7 @@ func (w *waits) note(set quorate.ReplicaSetID, now time.Time) (since time.Time) 
 	return since
 }
 
-// foundRoom ends the wait for room. That for a seal needs no end, because a set is sealed only once.
+// foundRoom ends the wait for room at once.
 func (w *waits) foundRoom() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

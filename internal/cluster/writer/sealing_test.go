@@ -21,3 +21,22 @@ func TestAllRequestsShareTheWaitForASet(t *testing.T) {
 	require.Equal(t, forgotten, w.note(1, forgotten))
 	require.Len(t, w.sets, 1)
 }
+
+func TestShortWaitsDoNotAddUp(t *testing.T) {
+	var w waits
+	for at := now; at.Sub(now) <= 2*maxBlocked; at = at.Add(10 * time.Minute) {
+		require.Equal(t, at, w.note(forRoom, at))
+	}
+}
+
+func TestALongWaitDoesNotBeginAgainAfterAPause(t *testing.T) {
+	var w waits
+	at := now
+	for ; at.Sub(now) <= maxBlocked; at = at.Add(time.Minute) {
+		require.Equal(t, now, w.note(1, at))
+	}
+	at = at.Add(10 * time.Minute)
+	require.Equal(t, now, w.note(1, at))
+	at = at.Add(blockedMemory + 1)
+	require.Equal(t, at, w.note(1, at))
+}
