@@ -67,6 +67,28 @@ func TestATokenOfOtherTenantsDoesNotReachTheAnonymousOne(t *testing.T) {
 	}
 }
 
+func TestAnEmptyVariableRemovesNoRules(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, testserver.Settings(t.TempDir()))
+	n.writeOwnNames(t, "anonymous")
+	answers := func(want int, method, path, body string, headers ...string) {
+		t.Helper()
+		status, text := n.client().Request(t, method, path, strings.NewReader(body), headers...)
+		require.Equal(t, want, status, "%s: %s", path, text)
+	}
+	const rules = "/config/v1/rules/"
+	for _, group := range []string{"a", "b/c"} {
+		answers(http.StatusAccepted, http.MethodPost, rules+"n", "{name: "+group+", rules: [{record: r, expr: up}]}")
+	}
+	for _, path := range []string{"n/", "/n", "n/.", "n/a/.."} {
+		answers(http.StatusBadRequest, http.MethodDelete, rules+path, "")
+	}
+	answers(http.StatusUnauthorized, http.MethodDelete, rules+"n", "", tenantHeader, "")
+
+	answers(http.StatusAccepted, http.MethodDelete, rules+"n/b%2Fc", "")
+	answers(http.StatusAccepted, http.MethodDelete, "/"+rules+"n", "") // a base URL may end with a slash
+}
+
 func TestADefaultTenantNeedsNoOtherSetting(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())

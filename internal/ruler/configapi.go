@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -215,12 +216,7 @@ func (a *configAPI) checkNotFromFile(c metasvc.SetRules) error {
 
 // remove removes a group, or all groups of a namespace.
 func (a *configAPI) remove(w http.ResponseWriter, r *http.Request) {
-	// Grafana passes on the parameters of its own API (withPath in its lotex_ruler.go). They repeat the path.
-	ofGrafana := []string{"subtype", "namespace"}
-	if r.PathValue("group") != "" {
-		ofGrafana = append(ofGrafana, "group")
-	}
-	if err := httpform.Check(r, ofGrafana...); err != nil {
+	if err := checkRemoval(r); err != nil {
 		refuse(w, err)
 		return
 	}
@@ -250,6 +246,21 @@ func (a *configAPI) remove(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	accept(w)
+}
+
+// checkRemoval rejects a request that may remove more than its sender means.
+func checkRemoval(r *http.Request) error {
+	// Grafana passes on the parameters of its own API (withPath in its lotex_ruler.go). They repeat the path.
+	ofGrafana, names := []string{"subtype", "namespace"}, r.PathValue("namespace")
+	if group := r.PathValue("group"); group != "" {
+		ofGrafana = append(ofGrafana, "group")
+		names += "/" + group
+	}
+	// The server has removed empty parts and dots from the path. Without its group, a path means the whole namespace.
+	if sent, err := url.ParseRequestURI(r.RequestURI); err == nil && !strings.HasSuffix(sent.Path, "/rules/"+names) {
+		return quorate.Errorf(quorate.Invalid, "the path %.200q has an empty namespace or group: end it with rules/NAMESPACE or rules/NAMESPACE/GROUP", sent.Path)
+	}
+	return httpform.Check(r, ofGrafana...)
 }
 
 // refuse answers with an error as text, which mimirtool prints.

@@ -131,6 +131,9 @@ func (c *Control) admit(r *http.Request, need Need) (sender, error) {
 	if c.boundByHeader(r, from) && (need == AdminCluster || need == Watch && !c.config.Tenancy.Names(r)) {
 		return from, refuse(quorate.Forbidden, reasonScope, "this request for %s concerns all tenants: send it to admin.listen, or with an admin token for all tenants", r.URL.Path)
 	}
+	if need == AdminTenant && r.Method == http.MethodDelete && c.hasLostTenant(r, from) {
+		return from, refuse(quorate.Unauthenticated, reasonTenant, "no org id: header %s is empty, and a deletion gets no default tenant for that", c.config.Tenancy.HeaderName())
+	}
 	defaulted := needed.defaults && c.addDefaultTenant(r, from)
 	if from.token == nil {
 		return from, nil

@@ -37,6 +37,11 @@ func (c *Control) hasHeader(r *http.Request) bool {
 	return len(r.Header.Values(c.config.Tenancy.HeaderName())) > 0
 }
 
+// hasLostTenant reports whether a request has an empty header, and no token that says which tenant is meant.
+func (c *Control) hasLostTenant(r *http.Request, from sender) bool {
+	return c.hasHeader(r) && !c.config.Tenancy.Names(r) && !from.hasOneTenant()
+}
+
 // RequireTenant guards deletions, which must not reach the anonymous tenant by mistake. Also where the header is
 // optional, it rejects an empty one, and a missing one if other requests would get another tenant.
 func (c *Control) RequireTenant(next http.Handler) http.Handler {
