@@ -93,12 +93,18 @@ groups:
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesshed
 
   - alert: QuorateDiskFilling
-    expr: quorate_node_free_bytes and predict_linear(quorate_node_free_bytes[1d], 86400) < 0
+    # A forecast for two weeks needs days of history, because free space falls until each nightly seal.
+    expr: |
+      quorate_node_free_bytes and (
+        predict_linear(quorate_node_free_bytes[1d], 86400) < 0
+        or
+        predict_linear(quorate_node_free_bytes[7d], 14 * 86400) < 0 and quorate_node_free_bytes offset 3d
+      )
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: The disk of a node will be full within a day.
-      description: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left, which is less than it needs for a day."
+      summary: The disk of a node will be full within two weeks.
+      description: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left, which will not last at the rate of the last days."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratediskfilling
 
   - alert: QuorateNodeSilent

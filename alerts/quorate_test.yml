@@ -204,8 +204,25 @@ tests:
     exp_alerts:
     - exp_labels: {instance: a, severity: warning}
       exp_annotations:
-        summary: The disk of a node will be full within a day.
-        description: "a has 16GiB left, which is less than it needs for a day."
+        summary: The disk of a node will be full within two weeks.
+        description: "a has 16GiB left, which will not last at the rate of the last days."
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratediskfilling
+# Two disks lose 1.125 GiB a day. After four days, one has 11.5 GiB left, and the other ten times as much.
+- name: QuorateDiskFilling, slowly
+  interval: 5m
+  input_series:
+  - {series: 'quorate_node_free_bytes{instance="a"}', values: '17179869184-4194304x1152'}
+  - {series: 'quorate_node_free_bytes{instance="b"}', values: '128312147968-4194304x1152'}
+  alert_rule_test:
+  - alertname: QuorateDiskFilling
+    eval_time: 71h
+  - alertname: QuorateDiskFilling
+    eval_time: 96h
+    exp_alerts:
+    - exp_labels: {instance: a, severity: warning}
+      exp_annotations:
+        summary: The disk of a node will be full within two weeks.
+        description: "a has 11.5GiB left, which will not last at the rate of the last days."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratediskfilling
 # A node has been gone for 11 minutes.
 - name: QuorateNodeSilent

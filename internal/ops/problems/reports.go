@@ -96,8 +96,6 @@ type RefusedFile struct {
 }
 
 const (
-	// fillsSoon is how long before a disk is full somebody has to know.
-	fillsSoon = 24 * time.Hour
 	// nearLimit is which part of a limit of the process may be in use, and notNearLimit the part
 	// below which that is over.
 	nearLimit, notNearLimit = 0.8, 0.75
@@ -136,6 +134,7 @@ func (f *finder) reports() {
 			})
 		}
 		f.held(n, r)
+		f.filling(n, r.DiskFull)
 		f.limits(n, r)
 		f.seriesMemory(n, r.Series)
 		f.unserved(n, r.Unserved)
@@ -164,14 +163,6 @@ func days(d time.Duration) string {
 }
 
 func (f *finder) limits(n *metasvc.Node, r Report) {
-	if left := r.DiskFull.Sub(f.Now); !r.DiskFull.IsZero() && left < fillsSoon && f.Beats[n.ID].Space == metasvc.SpaceAmple {
-		f.add(Problem{
-			ID: "filling/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
-			What:   fmt.Sprintf("The disk of %s will be full in %s", n.ID.Name, days(left)),
-			Effect: "Nobody notices it yet. This follows from how it has filled in the last 6 to 24 hours.",
-			Todo:   "Find what fills it. Replicas leave a node that is low on space, if others have more. If they have not, free space, add a node, or shorten the retention." + f.graceAdvice(), Command: "quorate ctl tenants top --by disk",
-		})
-	}
 	if f.isNear(r.Memory, "memory/"+n.ID.String()) {
 		f.add(Problem{
 			ID: "memory/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},

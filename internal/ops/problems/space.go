@@ -1,13 +1,55 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/shelltext"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/metasvc"
 )
+
+// These say how long before a disk is full somebody has to know. A retention ends a disk's growth. Without
+// one that does so in time, there must be time to get more space.
+const (
+	fillsSoon        = 24 * time.Hour
+	fillsWithoutDrop = 14 * 24 * time.Hour
+)
+
+// filling adds a node whose disk will be full at a time, unless that is zero or far away.
+func (f *finder) filling(n *metasvc.Node, full time.Time) {
+	if full.IsZero() || f.Beats[n.ID].Space != metasvc.SpaceAmple {
+		return
+	}
+	notice, effect := fillsSoon, "Nobody notices it yet. This follows from how it has filled in the last 6 to 24 hours."
+	if p := f.growingUntil(full); p != nil {
+		notice = fillsWithoutDrop
+		effect += fmt.Sprintf(" Policy %s, whose retention is %s, deletes no day before then.", p.Name, timetext.Duration(p.Retention))
+	}
+	if left := full.Sub(f.Now); left < notice {
+		f.add(Problem{
+			ID: "filling/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
+			What: fmt.Sprintf("The disk of %s will be full in %s", n.ID.Name, days(left)), Effect: effect,
+			Todo: "Find what fills it. Replicas leave a node that is low on space, if others have more. " +
+				"If they have not, enlarge the disk, add a node, or choose a shorter retention." + f.graceAdvice(),
+			Command: "quorate ctl tenants top --by disk",
+		})
+	}
+}
+
+// growingUntil returns a policy of which no day leaves the nodes before a time, or nil.
+func (f *finder) growingUntil(at time.Time) *metasvc.Policy {
+	for _, p := range f.Map.Policies() {
+		stays := min(p.Retention, cmp.Or(p.LocalFor, p.Retention))
+		if buckets := f.Map.Buckets(p.ID); len(buckets) > 0 && time.UnixMilli(buckets[0].Range.End).Add(stays).After(at) {
+			return p
+		}
+	}
+	return nil
+}
 
 // space adds a node whose disk is full or almost full.
 func (f *finder) space(n *metasvc.Node) {

@@ -130,9 +130,11 @@ func (r *Recorder) Since(from time.Time, count int) (start time.Time, values map
 
 // DiskFull returns when the disk will be full if it goes on to fill as in the last day. It is the
 // zero time if the disk does not fill, or if it was watched for less than six hours: then a single
-// large import or merge would count too much.
+// large import or merge would count too much. Logs grow until the nightly seal, so only a whole day
+// allows a forecast beyond the next.
 func (r *Recorder) DiskFull() time.Time {
-	const window, least = int64(24 * time.Hour / Step), int64(6 * time.Hour / Step)
+	const day = 24 * time.Hour
+	const window, least = int64(day / Step), int64(6 * time.Hour / Step)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := float64(r.points[r.last%steps][disk])
@@ -147,7 +149,11 @@ func (r *Recorder) DiskFull() time.Time {
 		if !(now > before) {
 			return time.Time{}
 		}
-		left := (1 - now) / (now - before) * float64((r.last-step)*int64(Step))
+		watched := time.Duration(r.last-step) * Step
+		left := (1 - now) / (now - before) * float64(watched)
+		if watched < day-time.Hour && left > float64(day) {
+			return time.Time{}
+		}
 		return time.Unix(0, r.last*int64(Step)).Add(time.Duration(min(left, float64(Kept)*1000)))
 	}
 	return time.Time{}

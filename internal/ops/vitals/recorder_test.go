@@ -49,6 +49,8 @@ func TestADiskThatFillsHasAnEnd(t *testing.T) {
 	}{
 		"2 % an hour":           {func(h float64) float64 { return 0.2 + 0.02*h }, 30, 10},
 		"full now":              {func(h float64) float64 { return min(1, 0.2+0.04*h) }, 20, 0.01},
+		"2.4 % a day":           {func(h float64) float64 { return 0.77 + 0.001*h }, 30, 200},
+		"a part of a slow day":  {func(h float64) float64 { return 0.77 + 0.001*h }, 12, 0},
 		"it empties":            {func(h float64) float64 { return 0.9 - 0.01*h }, 30, 0},
 		"watched for too short": {func(h float64) float64 { return 0.2 + 0.02*h }, 5, 0},
 	} {
