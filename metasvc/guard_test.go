@@ -20,6 +20,7 @@ func TestProtocol17AClockThatJumpsDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var jump atomic.Int64
 		p := startPaperCluster(t, func(c *ControllerConfig) {
+			c.DefaultPolicy = metatest.MonthPolicy()
 			c.Now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) } // its monotonic clock jumps along
 		})
 		defer p.close(t)

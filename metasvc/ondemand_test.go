@@ -53,7 +53,7 @@ func TestOldSamplesGetABucket(t *testing.T) {
 func TestTimesThatGetNoBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pass(100 * metatest.Day)
-		p := startPaperCluster(t, nil)
+		p := startPaperCluster(t, func(cfg *ControllerConfig) { cfg.DefaultPolicy = metatest.MonthPolicy() })
 		defer p.close(t)
 		pass(time.Second)
 		for name, c := range map[string]struct {

@@ -13,7 +13,7 @@ import (
 func TestADroppedBucketIsReadByNobody(t *testing.T) {
 	leader := metatest.NewCluster(t)
 	leader.Must(t, metatest.PlanOn(metatest.Hours(0, 24), "n1"), ReportFormed{Set: 1, Replica: 2}, metatest.PlanOn(metatest.Hours(24, 48), "n1"), ReportFormed{Set: 2, Replica: 3})
-	now := 24*metatest.Hour + DefaultPolicy().Retention.Milliseconds()
+	now := 24*metatest.Hour + metatest.MonthPolicy().Retention.Milliseconds()
 	leader.Must(t, metatest.Covered(now, 3, 4)...)
 	c := openClient(t, leader, nil)
 	confirmed(t, c)

@@ -30,7 +30,7 @@ func manySealed(t testing.TB, shards, deletions int) (leader *metatest.Leader, s
 	for i := range deletions {
 		leader.Must(t, clusterstate.CreateDelete{metatest.DeletionBody(fmt.Sprint("m", i)), sets})
 	}
-	now = 24*metatest.Hour + clusterstate.DefaultPolicy().Retention.Milliseconds()
+	now = 24*metatest.Hour + metatest.MonthPolicy().Retention.Milliseconds()
 	leader.Must(t, metatest.Covered(now, quorate.ReplicaSetID(shards+1), quorate.ReplicaID(shards+2))...)
 	return leader, sets, now
 }

@@ -22,7 +22,7 @@ func DefaultPolicy() PolicySpec {
 		Shards:      2,
 		Replicas:    1,
 		LateWindow:  2 * time.Hour,
-		Retention:   30 * 24 * time.Hour,
+		Retention:   MaxRetention,
 		FutureBound: 10 * time.Minute,
 	}
 }

@@ -163,7 +163,7 @@ func (a *args) parseNode(v string) quorate.NodeID {
 }
 
 func (a *args) policy() clusterstate.PolicySpec {
-	d := clusterstate.DefaultPolicy()
+	d := metatest.MonthPolicy()
 	p := clusterstate.PolicySpec{
 		Name:        a.str("name", d.Name),
 		Span:        a.dur("span", d.Span),

@@ -30,7 +30,7 @@ func TestSetsOfAnEarlierVersionAreWrittenAgainOneAtATime(t *testing.T) {
 		seal(set + 1)
 	}
 	// The first day will be dropped within a week.
-	now := time.UnixMilli(metatest.Hours(0, 36).End).Add(clusterstate.DefaultPolicy().Retention - leastRewrittenLife)
+	now := time.UnixMilli(metatest.Hours(0, 36).End).Add(metatest.MonthPolicy().Retention - leastRewrittenLife)
 	plan := func(change func(*view)) (commands []clusterstate.Command) {
 		v := view{state: leader.Machine.Snapshot(), now: now, steady: true, beats: []Heartbeat{{Node: metatest.Node("n1", 1), Received: now, Free: 1 << 40}}}
 		v.quiet = map[quorate.ReplicaSetID]time.Time{5: now.Add(-rewritePause), 6: now.Add(-rewritePause)}

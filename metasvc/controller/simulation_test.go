@@ -74,7 +74,7 @@ func newSimulation(t *testing.T, zones string, change func(*clusterstate.PolicyS
 	now := func() time.Time { return s.now }
 	s.nodes = []clusterstate.NodeSpec{metatest.NodeSpec("n1", zones[:1])}
 	s.beats, s.group = &Heartbeats{Now: now}, &paperMeta{voters: []clusterstate.Member{{Node: s.nodes[0].ID, Replica: 1}}, now: now}
-	policy := clusterstate.DefaultPolicy()
+	policy := metatest.MonthPolicy()
 	policy.Replicas, policy.AutoShards = 3, true
 	if change != nil {
 		change(&policy)

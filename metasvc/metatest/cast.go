@@ -32,9 +32,16 @@ func Bootstrap() clusterstate.Command {
 	return clusterstate.Bootstrap{Cluster: Cluster, Created: 1, Node: NodeSpec("n1", "a"), MetaReplica: 1}
 }
 
-// Policy returns the default policy under another name, changed.
-func Policy(name string, change func(*clusterstate.PolicySpec)) clusterstate.PolicySpec {
+// MonthPolicy returns the default policy with a retention of 30 days.
+func MonthPolicy() clusterstate.PolicySpec {
 	p := clusterstate.DefaultPolicy()
+	p.Retention = 30 * Day
+	return p
+}
+
+// Policy returns MonthPolicy under another name, changed.
+func Policy(name string, change func(*clusterstate.PolicySpec)) clusterstate.PolicySpec {
+	p := MonthPolicy()
 	p.Name = name
 	if change != nil {
 		change(&p)
@@ -94,7 +101,7 @@ func Today() time.Time { return time.Now().UTC().Truncate(Day) }
 func NewCluster(t testing.TB) *Leader {
 	t.Helper()
 	leader := NewLeader(OpenMachine(t))
-	leader.Must(t, Bootstrap(), clusterstate.CreatePolicy{Policy: clusterstate.DefaultPolicy()})
+	leader.Must(t, Bootstrap(), clusterstate.CreatePolicy{Policy: MonthPolicy()})
 	return leader
 }
 

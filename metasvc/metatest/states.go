@@ -26,7 +26,7 @@ func EveryCommand() []clusterstate.Command {
 		Bootstrap(),
 		clusterstate.AdmitNode{Node: NodeSpec("n2", "b")},
 		clusterstate.CreatePolicy{Policy: Policy("zoned", func(p *clusterstate.PolicySpec) { p.Zones = []string{"a", "b"} })},
-		clusterstate.AlterPolicy{ID: 1, Policy: clusterstate.DefaultPolicy(), Term: 2, Now: 12345},
+		clusterstate.AlterPolicy{ID: 1, Policy: MonthPolicy(), Term: 2, Now: 12345},
 		clusterstate.CreateTenant{Name: "acme", Policy: 1, Created: 12345},
 		clusterstate.MoveTenant{Tenant: 1, Policy: 2, From: -5},
 		clusterstate.DeleteTenant{Tenant: 1},
@@ -132,7 +132,7 @@ func SealedAs(set quorate.ReplicaSetID, intent clusterstate.IntentID, payload []
 func RichState(t testing.TB) *replication.StateMachine {
 	leader := NewLeader(OpenMachine(t))
 	leader.Must(t, Bootstrap(), clusterstate.AdmitNode{Node: NodeSpec("n2", "b")}, clusterstate.CreatePolicy{Policy: Policy("zoned", func(p *clusterstate.PolicySpec) { p.Zones = []string{"a", "b"} })})
-	leader.Must(t, clusterstate.CreateTenant{Name: "acme", Policy: 1, Created: 5}, clusterstate.CreateTenant{Name: "gone", Policy: 1, Created: 6}, clusterstate.DeleteTenant{Tenant: 2}, clusterstate.CreatePolicy{Policy: clusterstate.DefaultPolicy()})
+	leader.Must(t, clusterstate.CreateTenant{Name: "acme", Policy: 1, Created: 5}, clusterstate.CreateTenant{Name: "gone", Policy: 1, Created: 6}, clusterstate.DeleteTenant{Tenant: 2}, clusterstate.CreatePolicy{Policy: MonthPolicy()})
 	leader.Must(t, PlanOn(Hours(0, 24), "n1", "n2"), PlanOn(Hours(24, 48), "n1"), clusterstate.ReportFormed{Set: 2, Replica: 4}, clusterstate.MoveTenant{Tenant: 1, Policy: 2, From: 48 * Hour})
 	richLife(t, leader)
 	richCluster(t, leader)
@@ -201,9 +201,9 @@ func richLife(t testing.TB, leader *Leader) {
 	// 7 is about to, and bucket 8 is gone.
 	must(clusterstate.PlanBucket{Policy: 1, Range: Hours(-48, -24), HashVersion: 1, Placement: NodesOf("n1 n2", "n1")}, clusterstate.ReportFormed{Set: 9, Replica: 15})
 	must(PlanOn(Hours(-24, 0), "n1"), PlanOn(Hours(-72, -48), "n1"), clusterstate.SetTenantRetention{Tenant: 1, Retention: time.Hour}, clusterstate.RequestSeal{Sets: []quorate.ReplicaSetID{2}})
-	must(Covered(clusterstate.DefaultPolicy().Retention.Milliseconds(), 13, 20)...)
+	must(Covered(MonthPolicy().Retention.Milliseconds(), 13, 20)...)
 	for _, bucket := range []quorate.BucketID{6, 7, 8} {
-		must(clusterstate.BeginDrop{Bucket: bucket, Term: 1, Now: clusterstate.DefaultPolicy().Retention.Milliseconds()})
+		must(clusterstate.BeginDrop{Bucket: bucket, Term: 1, Now: MonthPolicy().Retention.Milliseconds()})
 	}
 	must(clusterstate.EffectDrop{Bucket: 6}, clusterstate.EffectDrop{Bucket: 8}, clusterstate.ReportDropped{Set: 9, Replica: 15}, clusterstate.ReportDropped{Set: 10, Replica: 17}, clusterstate.ReportDropped{Set: 12, Replica: 19})
 }

@@ -16,6 +16,7 @@ func TestAForkIsTakenBackAsFarAsAFilterReaches(t *testing.T) {
 	const day = 24 * time.Hour
 	point := clusterstate.New()
 	point.Policies[1] = &clusterstate.Policy{PolicySpec: clusterstate.DefaultPolicy()}
+	point.Policies[1].Retention = 30 * day
 	point.Tenants[1] = &clusterstate.Tenant{ID: 1, RetentionFilters: []retention.Filter{{Selector: "then", Keep: 90 * day}}}
 	point.TenantByName["acme"] = point.Tenants[1]
 	today := []clusterstate.Tenant{{ID: 7, Name: "acme", RetentionFilters: []retention.Filter{{Selector: "today", Keep: 90 * day}}}}

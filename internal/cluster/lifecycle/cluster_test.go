@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 // cluster is some nodes over one metadata service, that does what a test has it
@@ -39,7 +40,7 @@ func newCluster(t *testing.T, nodes int) *cluster {
 		c.nodes = append(c.nodes, r)
 	}
 	one := c.nodes[0]
-	policy := metasvc.DefaultPolicy()
+	policy := metatest.MonthPolicy()
 	policy.Span, policy.LateWindow, policy.Replicas = time.Hour, time.Minute, 3
 	one.do(t, metasvc.Bootstrap{Cluster: quorate.NewClusterID(), Node: one.spec(), MetaReplica: 1})
 	for _, r := range c.nodes[1:] {

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 // retire has the bucket dropped, as the metadata's controller does when it is
@@ -17,7 +18,7 @@ import (
 func (r *rig) retire(t *testing.T) {
 	t.Helper()
 	bucket := r.bucket()
-	past := r.now.at.Add(metasvc.DefaultPolicy().Retention + time.Hour).UnixMilli()
+	past := r.now.at.Add(metatest.MonthPolicy().Retention + time.Hour).UnixMilli()
 	other := quorate.NodeID{Name: "n2", Incarnation: quorate.NewIncarnation()}
 	r.do(t, metasvc.AdmitNode{Node: metasvc.NodeSpec{ID: other, Roles: metasvc.AllRoles}})
 	planned := r.do(t, metasvc.PlanBucket{

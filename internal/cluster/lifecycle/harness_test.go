@@ -38,6 +38,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testzstd"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/metatest"
 	"github.com/quorate/quorate/raftset"
 )
 
@@ -127,7 +128,7 @@ func newRig(t *testing.T) *rig {
 		live: func(set *metasvc.ReplicaSet) []quorate.ReplicaID { return []quorate.ReplicaID{set.Members[0].Replica} },
 	}
 	r.client, r.leader = newMetadata(t, r.now.now)
-	policy := metasvc.DefaultPolicy()
+	policy := metatest.MonthPolicy()
 	policy.Span = time.Hour
 	policy.LateWindow = time.Minute
 	r.do(t, metasvc.Bootstrap{Cluster: quorate.NewClusterID(), Node: metasvc.NodeSpec{ID: r.node, Roles: metasvc.AllRoles}, MetaReplica: 1})

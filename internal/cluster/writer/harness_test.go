@@ -39,7 +39,7 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	t.Helper()
 	r, home := &rig{leader: metatest.NewLeader(metatest.OpenMachine(t))}, metatest.Node("home", 1)
-	policy := metasvc.DefaultPolicy()
+	policy := metatest.MonthPolicy()
 	policy.Span = time.Hour
 	r.tenant = r.leader.Must(t,
 		metasvc.Bootstrap{Cluster: quorate.NewClusterID(), Node: metasvc.NodeSpec{ID: home, Roles: metasvc.AllRoles}, MetaReplica: 1},

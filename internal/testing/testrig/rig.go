@@ -77,6 +77,7 @@ func NewRigOf(t testing.TB, others int, change ...func(*metasvc.ClientConfig)) *
 		}
 	})
 	policy := metasvc.DefaultPolicy()
+	policy.Retention = 30 * 24 * time.Hour
 	policy.Span = time.Hour
 	r.Leader.Do(t, metasvc.Bootstrap{Cluster: quorate.NewClusterID(), Node: metasvc.NodeSpec{ID: r.Self, Roles: metasvc.AllRoles}, MetaReplica: 1})
 	r.Leader.Do(t, metasvc.CreatePolicy{Policy: policy})
