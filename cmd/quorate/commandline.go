@@ -101,9 +101,6 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, exit func
 	if !ok {
 		return fmt.Errorf("command %q cannot be run", chosen.Selected().Name)
 	}
-	if err := warnOfEmpty(stderr, chosen); err != nil {
-		return err
-	}
 	err = c.run(ctx, process{stdout: stdout, stderr: stderr, answers: personAt(os.Stdin, stderr), exit: exit})
 	return withUsage(err, chosen)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -27,7 +26,7 @@ func emptyValues(parsed *kong.Context) (empty []*kong.Value) {
 // rejectEmpty rejects an empty value for a flag or argument with the tag nonempty. Words in the tag
 // limit it to the command lines with one of these commands or flags.
 //
-// Scripts rely on what a release has accepted. So a released value gets the tag only if its absence
+// Any other empty value counts as not given. A value gets the tag if its absence
 // opens access or deletes samples: --config.file=$FILE must not start a server without authentication.
 func rejectEmpty(parsed *kong.Context) error {
 	for _, value := range emptyValues(parsed) {
@@ -51,17 +50,4 @@ func concerns(parsed *kong.Context, words []string) bool {
 		}
 	}
 	return len(words) == 0 || slices.ContainsFunc(words, func(word string) bool { return slices.Contains(given, word) })
-}
-
-// warnOfEmpty names the empty values of a command of ctl. Other commands give some of them a meaning.
-func warnOfEmpty(w io.Writer, parsed *kong.Context) error {
-	if !strings.HasPrefix(parsed.Command(), "ctl ") {
-		return nil
-	}
-	for _, value := range emptyValues(parsed) {
-		if _, err := fmt.Fprintf(w, "warning: %s is empty, and counts as not given\n", value.ShortSummary()); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -7,15 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// parseWithEmpty parses a command line in which "" is an empty argument, and returns its warnings.
-func parseWithEmpty(line string) (warnings string, err error) {
-	chosen, err := parse(new(commandLine), strings.Split(strings.ReplaceAll(line, `""`, ""), " "))
-	if err != nil {
-		return "", err
-	}
-	var text strings.Builder
-	err = warnOfEmpty(&text, chosen)
-	return text.String(), err
+// parseWithEmpty parses a command line in which "" is an empty argument.
+func parseWithEmpty(line string) error {
+	_, err := parse(new(commandLine), strings.Split(strings.ReplaceAll(line, `""`, ""), " "))
+	return err
 }
 
 func TestAnEmptyValueOpensAndDeletesNothing(t *testing.T) {
@@ -26,32 +21,24 @@ func TestAnEmptyValueOpensAndDeletesNothing(t *testing.T) {
 		`ctl archive take-back "" --accept-loss --yes`: "point",
 		`ctl sets move 4 9 ""`:                         "node",
 	} {
-		_, err := parseWithEmpty(line)
+		err := parseWithEmpty(line)
 		require.ErrorContains(t, err, name, line)
 		require.ErrorContains(t, err, "is empty", line)
 		require.Equal(t, exitUsage, exitCode(err), line)
 	}
 }
 
-func TestAHarmlessEmptyValueGetsAWarning(t *testing.T) {
-	for line, name := range map[string]string{
-		`ctl tokens create a --scopes=read --all-tenants --expires=`:     "--expires",
-		`ctl tokens create a --scopes=read --all-tenants --certificate=`: "--certificate",
-		`ctl archive take-back "" --yes`:                                 "point",
-		`ctl meta restore "" --data.dir=d --cluster=c --yes`:             "file",
-		`ctl policies create p --retention=`:                             "--retention",
-		`ctl policies alter p --retention= --replicas=3`:                 "--retention",
-		`ctl tenants create t --policy=`:                                 "--policy",
-		`ctl tenants move t ""`:                                          "policy",
-		`ctl nodes ok-to-stop ""`:                                        "node",
+func TestAHarmlessEmptyValueIsAccepted(t *testing.T) {
+	for _, line := range []string{
+		`ctl tokens create a --scopes=read --all-tenants --expires= --certificate=`,
+		`ctl archive take-back "" --yes`,
+		`ctl meta restore "" --data.dir=d --cluster=c --yes`,
+		`ctl policies create p --retention=`,
+		`ctl tenants create t --policy=`,
+		`ctl nodes ok-to-stop ""`,
+		`--cluster.zone= --cluster.join=`,
+		`import --state= a`,
 	} {
-		warnings, err := parseWithEmpty(line)
-		require.NoError(t, err, line)
-		require.Regexp(t, `^warning: \W*`+name+`\W* is empty.*\n$`, warnings, line)
-	}
-	for _, line := range []string{"--cluster.zone= --cluster.join=", "import --state= a", "ctl archive give-up --yes", "ctl nodes ok-to-stop a --delay=0s"} {
-		warnings, err := parseWithEmpty(line)
-		require.NoError(t, err, line)
-		require.Empty(t, warnings, line)
+		require.NoError(t, parseWithEmpty(line), line)
 	}
 }

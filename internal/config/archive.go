@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -106,18 +105,5 @@ func (l *loader) checkArchive() {
 	}
 	if c.Buckets.LocalFor > 0 && c.Archive.URL == "" {
 		l.failTogether("buckets.local_for", "archive.url", errors.New("needs archive.url, since older days live there"))
-	}
-}
-
-// noteRepeatedOptions warns of options files that set a field twice.
-func (l *loader) noteRepeatedOptions() {
-	for _, path := range []string{"archive.options_file", "restore.options_file"} {
-		file := l.find(path).value.String()
-		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
-			continue
-		}
-		if store.RepeatsOption(file) {
-			l.noteDoubt(l.origins[path], path, errors.New("the file sets a field twice, and its last value counts"))
-		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"math/big"
 	"strings"
 	"unicode"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // Bytes is an amount of memory or disk space.
@@ -30,6 +32,9 @@ var byteUnits = map[string]Bytes{
 // TiB, or the decimal KB, MB, GB, TB, in any case. The result must be a whole number of
 // bytes. K, M, G and T alone are ambiguous and refused.
 func ParseBytes(text string) (Bytes, error) {
+	if err := yamlfile.CheckNumber(text); err != nil {
+		return 0, fmt.Errorf("%q %w", text, err)
+	}
 	trimmed := strings.TrimSpace(text)
 	number := strings.TrimRightFunc(trimmed, unicode.IsLetter)
 	suffix := trimmed[len(number):]

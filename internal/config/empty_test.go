@@ -19,14 +19,16 @@ func TestAnEmptyVariableIsRejectedOnlyInASettingThatGuardsAccess(t *testing.T) {
 			require.Empty(t, want.Doubts())
 			for _, written := range []string{"${EMPTY}", `"${EMPTY}"`} {
 				got, err := load(written)
-				if invalid != nil || slices.Contains(guards, s.path) {
+				switch {
+				case slices.Contains(guards, s.path):
 					require.ErrorContains(t, err, s.path+": the variable EMPTY is empty")
-					continue
+				case invalid != nil:
+					require.ErrorContains(t, err, s.path+": ")
+				default:
+					require.NoError(t, err)
+					require.Empty(t, Changes(want, got))
+					require.Empty(t, got.Doubts())
 				}
-				require.NoError(t, err)
-				require.Empty(t, Changes(want, got))
-				require.Len(t, got.Doubts(), 1)
-				require.Contains(t, got.Doubts()[0], s.path+": the variable EMPTY is empty")
 			}
 		})
 	}
@@ -55,7 +57,7 @@ func TestAnEmptyVariableIsJudgedByItsEffect(t *testing.T) {
 			continue
 		}
 		require.NoError(t, err, content)
-		require.Len(t, c.Doubts(), 1, content)
+		require.Empty(t, c.Doubts(), content)
 	}
 }
 
@@ -68,10 +70,10 @@ func TestAFlagReplacesAValueWithAnEmptyVariable(t *testing.T) {
 
 func TestAnEmptyFlagClearsAValueOfTheFile(t *testing.T) {
 	file := write(t, "archive: {url: 'file:///archive'}\ncluster: {join: 'a:1', zone: a}\nrestore: {from: ''}")
-	for setting, warnings := range map[string]int{"archive.url": 1, "cluster.join": 1, "cluster.zone": 0, "restore.from": 0, "restore.before": 0} {
+	for _, setting := range []string{"archive.url", "cluster.join", "cluster.zone", "restore.from", "restore.before"} {
 		c, err := Load(file, Override{Origin: "--" + setting, Setting: setting})
 		require.NoError(t, err)
 		require.Empty(t, (&loader{known: settings(&c)}).find(setting).value.String(), setting)
-		require.Len(t, c.Doubts(), warnings, setting)
+		require.Empty(t, c.Doubts(), setting)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/relabel"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/base/yamlfile"
@@ -53,7 +54,6 @@ func LoadExpanded(path string, env Environment, overrides ...Override) (Config, 
 	l.checkEmptyVariables()
 	l.defaultAccess()
 	l.checkRetentions()
-	l.noteRepeatedOptions()
 	l.checkTogether()
 	if len(l.errs) > 0 {
 		for _, doubt := range l.config.Doubts() { // it may be the cause
@@ -115,10 +115,27 @@ func (l *loader) readSection(file, section string, node *yaml.Node) {
 				l.fail(origin(file, at), path, err)
 				continue
 			}
+			if at, err := l.checkWritten(l.find(path), item); err != nil {
+				l.fail(fmt.Sprintf("%s:%d", file, at), path, err)
+				continue
+			}
 			l.readValue(origin(file, item), path, item)
-			l.noteDoubts(file, l.find(path), item)
 		}
 	}
+}
+
+// checkWritten rejects a value that would not be read as it is meant, and returns its line. The error
+// does not quote the value, which may be a secret.
+func (l *loader) checkWritten(s *setting, value *yaml.Node) (line int, _ error) {
+	if at := unexpanded(value); l.env == nil && at != nil {
+		return at.Line, errors.New("has a variable, which is not expanded without --config.expand-env; with that flag, $$ is a dollar sign")
+	}
+	if _, isSection := s.value.(sectionValue); isSection {
+		if ambiguous := yamlfile.CheckNumbers[relabel.Config](value); ambiguous != nil {
+			return ambiguous.Line, errors.New(ambiguous.Reason)
+		}
+	}
+	return 0, nil
 }
 
 // shownPath returns the path of an invalid key for an error. Without a space after its colon, a key
@@ -158,6 +175,9 @@ func (l *loader) readValue(from, path string, node *yaml.Node) {
 		l.set(from, path, strings.ReplaceAll(strings.TrimSuffix(node.Value, "\n"), "\n", ","))
 	default:
 		l.set(from, path, node.Value)
+		if strings.Contains(node.Value, "\n") && strings.Contains(s.value.String(), "\n") { // most kinds ignore it
+			l.fail(from, path, fmt.Errorf("has a line break, which is part of the %s; write it on one line", s.value.kind()))
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/quorate/quorate/internal/base/timetext"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // value is a field of a Config together with its rules.
@@ -52,6 +53,9 @@ type countValue struct {
 }
 
 func (v countValue) set(text string) error {
+	if err := yamlfile.CheckNumber(text); err != nil {
+		return fmt.Errorf("%q %w", text, err)
+	}
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	if err != nil {
 		return fmt.Errorf("%q is not a whole number; write its digits only, as in %d", text, v.min)
@@ -136,6 +140,9 @@ func (v durationValue) set(text string) error {
 // ParseDuration parses a duration in PromQL's format (1d12h) or Go's (1.5h), with or
 // without spaces around the units. It also takes the word forever.
 func ParseDuration(text string) (time.Duration, error) {
+	if err := yamlfile.CheckNumber(text); err != nil {
+		return 0, fmt.Errorf("%q %w", text, err)
+	}
 	packed := ""
 	for part := range strings.FieldsSeq(text) {
 		if packed != "" && isDigit(packed[len(packed)-1]) && isDigit(part[0]) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -43,6 +44,24 @@ func (env Environment) expandAll(node *yaml.Node, empty func(at *yaml.Node, name
 		}
 	}
 	return nil, nil
+}
+
+// unexpanded returns the first value below a node that has a variable, or nil. In two fields of a
+// relabelling rule, ${name} is a group of its regular expression.
+func unexpanded(node *yaml.Node) *yaml.Node {
+	if variable.MatchString(node.Value) {
+		return node
+	}
+	for i, child := range node.Content {
+		isValue := node.Kind == yaml.MappingNode && i%2 == 1
+		if isValue && slices.Contains([]string{"replacement", "target_label"}, node.Content[i-1].Value) {
+			continue
+		}
+		if found := unexpanded(child); found != nil {
+			return found
+		}
+	}
+	return nil
 }
 
 // expand replaces the variables in a text. The error does not quote the text, which may be a secret.

@@ -173,6 +173,8 @@ func TestRejectionsNameTheirLine(t *testing.T) {
 		"  - alert: 'open",
 		" - {alert: A, expr: up}",
 		"  interval: 1.5m",
+		"  limit: 1.000",
+		"  limit: 0100",
 		"- {name: b, labels: {__name__: a}}",
 		"<<<<<<< HEAD",
 		"\ufeffgroups:",
@@ -180,6 +182,12 @@ func TestRejectionsNameTheirLine(t *testing.T) {
 		if _, err := parseRequest("n", []byte(head+seventh+tail)); err == nil || !strings.HasPrefix(err.Error(), "rules: line 7") {
 			t.Errorf("%q: %v", seventh, err)
 		}
+	}
+}
+
+func TestAStoredGroupKeepsItsAmbiguousLimit(t *testing.T) {
+	if group, err := parseGroup("name: a\nlimit: 0100\nrules: []\n"); err != nil || group.Limit != 64 {
+		t.Errorf("the limit is %d, %v; want 64", group.Limit, err)
 	}
 }
 

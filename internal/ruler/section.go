@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // form is how a section is written.
@@ -156,9 +158,24 @@ func (g ruleGroup) locate(err error) error {
 	return fmt.Errorf("line %d: group %q: %w", g.tree.Line, g.Name, err)
 }
 
+// checkLimit rejects a limit with two readings, such as 1.000. It is no part of check, so that a stored group goes on.
+func (g ruleGroup) checkLimit() error {
+	limit := field(g.tree, "limit")
+	if limit == nil {
+		return nil
+	}
+	if err := yamlfile.CheckNumber(limit.Value); err != nil {
+		return fmt.Errorf("line %d: group %q: the limit %s %w", limit.Line, g.Name, limit.Value, err)
+	}
+	return nil
+}
+
 // text checks a group, and returns it as YAML that needs no other part of its document.
 func (g ruleGroup) text() (string, error) {
 	if _, err := g.check(); err != nil {
+		return "", err
+	}
+	if err := g.checkLimit(); err != nil {
 		return "", err
 	}
 	tree := g.withoutVmalert()

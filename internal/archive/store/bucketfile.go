@@ -22,6 +22,9 @@ import (
 // maxBucketFileBytes is far more than the whole configuration of a Mimir.
 const maxBucketFileBytes = 1 << 20
 
+// maxAliasBytes is how much text the aliases of a file may stand for.
+const maxAliasBytes = 1 << 20
+
 // The kinds of stores, as Thanos spells them.
 const (
 	kindS3        = "S3"
@@ -68,7 +71,10 @@ func OpenBucketFile(path string) (Store, Location, error) {
 		return nil, Location{}, err
 	}
 	// Thanos expands no variables, so its keys may have any character.
-	if root, _ := parseBucketFile(path, text); valueOf(root, "type") != nil {
+	if root, err := parseBucketFile(path, text); valueOf(root, "type") != nil {
+		if err != nil {
+			return nil, Location{}, err
+		}
 		return openThanosFile(path, text, root)
 	}
 	return openMimirFile(path, text)
@@ -91,13 +97,17 @@ func readBucketFile(path string) ([]byte, error) {
 	return yamlfile.ToUTF8(text), nil
 }
 
-// parseBucketFile returns the root of a text, or nil if it is empty or invalid. The last of a repeated key counts.
+// parseBucketFile returns the root of a text, or nil if it is empty or no valid YAML. If a key is repeated,
+// the root comes with the error.
 func parseBucketFile(path string, text []byte) (*yaml.Node, error) {
 	root, err := yamlfile.Parse(path, text, maxAliasBytes)
-	if root != nil {
-		dropRepeats(root)
+	if err != nil {
+		return nil, err
 	}
-	return root, err
+	if repeated := yamlfile.CheckRepeats(root); repeated != nil {
+		return root, repeated.In(path)
+	}
+	return root, nil
 }
 
 // valueOf returns the value of a key, or nil if the node is no mapping with that key.

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v2" // as Thanos' types expect
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 var (
@@ -31,20 +33,21 @@ func readOptions[C any](file, kind string, config *C) error {
 	if err != nil {
 		return err
 	}
-	text, _ = withoutRepeats(text)
-	var fields map[string]any
-	if err := decodeOne(text, &fields, false); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
+	root, err := parseBucketFile(file, text)
+	if root == nil || err != nil {
+		return err
+	}
+	if ambiguous := yamlfile.CheckNumbers[C](root); ambiguous != nil {
+		return ambiguous.In(file)
 	}
 	whole := struct {
 		Type, Prefix string
 		Config       *C
 	}{Type: kind, Config: config}
-	// The text is decoded again, because the map has numbers where keys consist of digits.
-	if _, nested := fields["config"]; nested {
-		err = decodeOne(text, &whole, true)
-	} else if len(fields) > 0 {
-		err = decodeOne(text, config, true)
+	if valueOf(root, "config") != nil {
+		err = decodeStrictly(text, &whole)
+	} else {
+		err = decodeStrictly(text, config)
 	}
 	switch {
 	case err != nil:
@@ -59,16 +62,13 @@ func readOptions[C any](file, kind string, config *C) error {
 	return nil
 }
 
-// decodeOne rejects further documents and, if it is strict, unknown fields. Its errors have no values.
-func decodeOne(text []byte, into any, strict bool) error {
+// decodeStrictly decodes a text that parseBucketFile has accepted, and rejects unknown fields. Its errors have no values.
+func decodeStrictly(text []byte, into any) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.SetStrict(strict)
-	err := decoder.Decode(into)
-	for err == nil {
-		var next any
-		if err = decoder.Decode(&next); next != nil {
-			return errors.New("it has more than one YAML document")
-		}
+	decoder.SetStrict(true)
+	var err error
+	for err == nil { // all documents but one are empty
+		err = decoder.Decode(&document{into})
 	}
 	if errors.Is(err, io.EOF) {
 		return nil
@@ -76,3 +76,9 @@ func decodeOne(text []byte, into any, strict bool) error {
 	message := yamlField.ReplaceAllString(yamlNoise.ReplaceAllString(err.Error(), ""), "field $1 is unknown, or wrongly indented")
 	return errors.New(yamlValue.ReplaceAllString(message, "a value"))
 }
+
+// document keeps an empty document from resetting the defaults of its value.
+type document struct{ value any }
+
+// UnmarshalYAML is not called for an empty document.
+func (d *document) UnmarshalYAML(decode func(any) error) error { return decode(d.value) }

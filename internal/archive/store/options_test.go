@@ -1,49 +1,33 @@
 package store
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheLastOfARepeatedOptionCounts(t *testing.T) {
-	for content, repeats := range map[string]bool{"region: a\nregion: b": true, "config: {region: a, region: b}": true, "region: b": false} {
-		file := filepath.Join(t.TempDir(), "bucket.yml")
-		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
-		var options struct{ Region string }
-		require.NoError(t, readOptions(file, "S3", &options), content)
-		require.Equal(t, "b", options.Region, content)
-		require.Equal(t, repeats, RepeatsOption(file), content)
+type testOptions struct {
+	Endpoint, Key string
+	PartSize      uint64 `yaml:"part_size"`
+}
+
+func TestAnAmbiguousOptionIsRejectedWithItsLine(t *testing.T) {
+	for content, want := range map[string]string{
+		"key: a\nkey: b": "bucket.yml:2: the key is set twice",
+		"config:\n key: a\n endpoint: b\n key: c":    "bucket.yml:4: the key is set twice",
+		"config: {endpoint: test}\nconfig: {key: b}": "bucket.yml:2: the key is set twice",
+		"key: a\n---\nendpoint: real":                "bucket.yml:2: a second YAML document",
+		"key: a\npart_size: 0100":                    "bucket.yml:2: part_size is ambiguous",
+		"config:\n key: a\n part_size: 100.000":      "bucket.yml:3: part_size is ambiguous",
+		"key: “a”":                                   "bucket.yml:1: has typographic quotes",
+		"config:\n key: a\n endpont: real":           "line 3: field endpont is unknown",
+	} {
+		require.ErrorContains(t, readOptions(writeFile(t, "bucket.yml", content), "S3", new(testOptions)), want, content)
 	}
 }
 
-func TestARepeatedSectionReplacesTheEarlierOne(t *testing.T) {
-	type options struct {
-		Endpoint, Key string
-		Insecure      bool
-	}
-	read := func(content string) (got options, err error) {
-		file := filepath.Join(t.TempDir(), "bucket.yml")
-		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
-		err = readOptions(file, "S3", &got)
-		return got, err
-	}
-	for content, want := range map[string]options{
-		"config: {endpoint: test, insecure: true}\nconfig: {endpoint: real}": {Endpoint: "real"},
-		"config: {key: &k 0123}\nconfig: {key: *k, insecure: yes}\n---\n":    {Key: "0123", Insecure: true},
-		"config: {<<: {endpoint: a, key: k}, endpoint: b, endpoint: c}":      {Endpoint: "c", Key: "k"},
-	} {
-		got, err := read(content)
-		require.NoError(t, err, content)
-		require.Equal(t, want, got, content)
-	}
-	for content, want := range map[string]string{
-		"config: {key: a}\nconfig: {endpont: real}": "endpont is unknown",
-		"key: a\nkey: b\n---\nendpoint: real":       "more than one",
-	} {
-		_, err := read(content)
-		require.ErrorContains(t, err, want, content)
-	}
+func TestAKeyOfDigitsStaysAsItIsWritten(t *testing.T) {
+	var got testOptions
+	require.NoError(t, readOptions(writeFile(t, "bucket.yml", "---\n---\nconfig: {key: 0123, endpoint: , part_size: 100}\n---\n"), "S3", &got))
+	require.Equal(t, testOptions{Key: "0123", PartSize: 100}, got)
 }

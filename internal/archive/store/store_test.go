@@ -125,7 +125,7 @@ func TestWrongOptionsAreNamedWithoutTheirValues(t *testing.T) {
 		keys + "endpoint: http://127.0.0.1:1": "without a scheme", keys + "bucket: other": `names the bucket "other"`,
 		keys + "secretkey: hunter2": "line 3: field secretkey is unknown", keys + "insecure: hunter2": "a value", "secret_key: 'hunter2": "bucket.yml",
 		"prefix: p\nconfig: {secret_key: hunter2}": "path of the URL", "config: {secret_key: hunter2}\nendpoint: e": "line 2: field endpoint is unknown",
-		keys + "---\nendpoint: e": "more than one", "type: GCS\nconfig: {}": "needs S3",
+		keys + "---\nendpoint: e": "a second YAML document", "type: GCS\nconfig: {}": "needs S3",
 		"type: S3\nconfig:": "nothing below config", "{secret_key:hunter2}": "field secret_key is unknown", keys + "endpoint:": "HOST:PORT",
 		"secret_key: hunter2": "or neither", keys + "part_size: 16": "5 MiB", keys + "sse_config: {type: SSE-C, encryption_key: hunter2}": "name a file",
 	} {

@@ -44,7 +44,6 @@ func decodeThanos[C any](text []byte, config *C) (prefix string, err error) {
 		Type, Prefix string
 		Config       *C
 	}{Config: config}
-	text, _ = withoutRepeats(text)
-	err = decodeOne(text, &whole, true)
+	err = decodeStrictly(text, &whole)
 	return whole.Prefix, err
 }

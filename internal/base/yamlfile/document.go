@@ -51,6 +51,9 @@ func Parse(name string, text []byte, maxAliasBytes int) (root *yaml.Node, _ erro
 			root = document.Content[0]
 		}
 	}
+	if err := CheckQuotes(root); err != nil {
+		return nil, err.In(name)
+	}
 	return root, nil
 }
 

@@ -90,7 +90,7 @@ func (a *forwarderAPI) setForwarder(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	target, err := forward.ParseTarget(string(text))
+	target, err := forward.ParseNewTarget(string(text))
 	if err != nil {
 		return nil, fmt.Errorf("%w; the shortest valid file is the line url: https://example.com/api/v1/write", err)
 	}

@@ -25,7 +25,7 @@ type Settings struct {
 	Restart []string `json:"restart,omitempty"`
 	// Invalid has why files cannot be read, by their names.
 	Invalid map[string]string `json:"invalid,omitempty"`
-	// Doubts are the values of the configuration that are hardly meant as they are read.
+	// Doubts are the retentions in the files that probably have the wrong unit.
 	Doubts []string `json:"doubts,omitempty"`
 	// Buckets are the settings buckets.* that differ from the default policy.
 	Buckets map[string]Unmet `json:"buckets,omitempty"`
@@ -131,7 +131,7 @@ func (f *finder) doubtfulSettings(n *metasvc.Node, doubts []string) {
 		f.add(Problem{
 			ID: "settings/doubtful/" + n.ID.String(), Level: Attention, Nodes: []string{n.ID.Name},
 			What:   fmt.Sprintf("The configuration of %s may not be read as it is meant", n.ID.Name),
-			Effect: doubts[0], Todo: "Correct the value. If it is data_dir, move the directory too.", Command: "quorate config check FILE",
+			Effect: doubts[0], Todo: "Correct the value.", Command: "quorate config check FILE",
 		})
 	}
 }

@@ -14,11 +14,15 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httpclient"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // defaultSamplesPerSend is larger than Prometheus' default, since a forwarder sends one request
 // for a set at a time.
 const defaultSamplesPerSend = 5000
+
+// maxAliasBytes is how much text the aliases of a forwarder may stand for.
+const maxAliasBytes = 1 << 20
 
 // Target says where and how a forwarder sends.
 type Target struct {
@@ -48,6 +52,24 @@ func ParseTarget(text string) (*Target, error) {
 		return nil, quorate.Errorf(quorate.Invalid, "the forwarder is no valid entry of Prometheus' remote_write: %w", err)
 	}
 	return &c, nil
+}
+
+// ParseNewTarget is ParseTarget for a text that is not stored yet. It also rejects a text with two readings,
+// such as one with the number 2.000 or a second document.
+func ParseNewTarget(text string) (*Target, error) {
+	target, err := ParseTarget(text)
+	if err != nil {
+		return nil, err
+	}
+	const name = "forwarder"
+	root, err := yamlfile.Parse(name, []byte(text), maxAliasBytes)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	if ambiguous := yamlfile.CheckNumbers[config.RemoteWriteConfig](root); ambiguous != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "%w", ambiguous.In(name))
+	}
+	return target, nil
 }
 
 // readGiven reads the fields for which it matters whether the text has them. Prometheus' decoder does not
