@@ -48,6 +48,9 @@ func ForOperators(found []Problem) []Problem {
 	list = abridge(list, cutShortPrefix, func(left int) Problem {
 		return Problem{What: "Rules of " + moreTenants(left) + " look back further than the retention", Effect: cutShortEffect, Todo: cutShortTodo}
 	})
+	list = abridge(list, unmatchedPrefix, func(left int) Problem {
+		return Problem{What: "Retention filters of " + moreTenants(left) + " match no stored series", Effect: unmatchedEffect, Todo: unmatchedTodo}
+	})
 	return abridge(list, nearPrefix, func(left int) Problem {
 		return Problem{
 			What: "Near their limit of series: " + moreTenants(left), Effect: "Nobody notices it yet.",
@@ -76,6 +79,8 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 			p.Command = ""
 		case is(unconfirmedPrefix): // its effect may name the clients of other tenants
 			p.Effect, p.Todo, p.Command = "Queries no longer see some old samples.", "If you need them, tell an operator before the purge.", ""
+		case is(unmatchedPrefix):
+			p.Todo, p.Command = "If you need those series for longer, tell an operator.", ""
 		case is(cutShortPrefix):
 			p.Todo, p.Command = "Shorten their ranges and offsets, or ask an operator for a longer retention.", ""
 		case !is(rulesPrefix) && !is(pairsPrefix):

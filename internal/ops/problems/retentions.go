@@ -9,20 +9,25 @@ import (
 
 	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
+	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 const (
 	// These begin the IDs of the problems of a tenant's retention.
 	unconfirmedPrefix, cutShortPrefix = "retention/unconfirmed/", "retention/rules/"
+	unmatchedPrefix                   = "retention/filters/"
 	// maxFindings is how many rules or other findings a problem names.
 	maxFindings = 5
 
 	unconfirmedTodo = "If that is a mistake, restore the file's earlier values before the purge. Otherwise confirm the change."
+	unmatchedEffect = "The series that they are to keep expire with the others."
+	unmatchedTodo   = "Correct their selectors, or remove them."
 	cutShortEffect  = "Their results are wrong, and look plausible."
 	cutShortTodo    = "Keep the series that they read for longer with a retention filter, or shorten their ranges and offsets."
 )
 
-// retentionEffects adds the changes by a file that hide samples, and the rules that are cut short.
+// retentionEffects adds the changes by a file that hide samples, the rules that are cut short, and the long filters
+// that match nothing.
 func (f *finder) retentionEffects() {
 	for _, found := range f.Retentions {
 		t := Tenant{ID: found.ID, Name: found.Name}
@@ -31,6 +36,9 @@ func (f *finder) retentionEffects() {
 		}
 		if len(found.CutRules) > 0 {
 			f.add(rulesCutShort(t, found.CutRules))
+		}
+		if len(found.Unmatched) > 0 {
+			f.add(unmatchedFilters(t, found.Unmatched))
 		}
 	}
 }
@@ -68,6 +76,18 @@ func rulesCutShort(t Tenant, rules []retentionreport.Reader) Problem {
 	}
 	p.Effect = cutShortEffect + asSentences(texts)
 	return p
+}
+
+func unmatchedFilters(t Tenant, filters []retention.Filter) Problem {
+	var texts []string
+	for _, filter := range filters {
+		texts = append(texts, fmt.Sprintf("the filter %v keeps nothing", filter))
+	}
+	return Problem{
+		ID: fmt.Sprintf("%s%d", unmatchedPrefix, t.ID), Level: Attention, Tenant: t.Name, TenantID: t.ID,
+		What: "Retention filters" + ofTenant(t) + " match no stored series", Effect: unmatchedEffect + asSentences(texts),
+		Todo: unmatchedTodo, Command: retentionCommand("show", t),
+	}
 }
 
 // asSentences returns the first of some warnings as sentences, each after a space.

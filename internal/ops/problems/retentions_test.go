@@ -2,10 +2,12 @@ package problems
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/ops/retentionreport"
+	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 func TestTenantsReadNeitherCommandsNorClientsInTheProblemsOfRetentions(t *testing.T) {
@@ -23,4 +25,13 @@ func TestTenantsReadNeitherCommandsNorClientsInTheProblemsOfRetentions(t *testin
 	require.Len(t, own, 1)
 	require.NotContains(t, own[0].Effect, "of another team")
 	require.Empty(t, own[0].Command)
+}
+
+func TestALongFilterThatMatchesNothingIsAProblem(t *testing.T) {
+	misspelt := []retention.Filter{{Selector: `{site="habour"}`, Keep: 24 * time.Hour}}
+	f := finder{Picture: Picture{Retentions: []retentionreport.Finding{{ID: 1, Name: "acme", Unmatched: misspelt}}}}
+	f.retentionEffects()
+	require.Len(t, f.list, 1)
+	require.Contains(t, f.list[0].Effect, `The filter {site="habour"}:1d keeps nothing.`)
+	require.Empty(t, ForTenants(f.list, only(1))[0].Command)
 }

@@ -1,6 +1,7 @@
 package retentionreport
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -27,12 +29,14 @@ const (
 	failingAfter = 10 * time.Minute
 )
 
-// Finding is what a Monitor has found about a tenant. At least one of Unconfirmed and CutRules is set.
+// Finding is what a Monitor has found about a tenant. At least one of the last three fields is set.
 type Finding struct {
 	ID          quorate.TenantID
 	Name        string
 	Unconfirmed *Unconfirmed
 	CutRules    []Reader
+	// Unmatched is the result of Reporter.Unmatched.
+	Unmatched []retention.Filter
 }
 
 // Monitor keeps the findings about all tenants current. It counts a tenant when its retention or its
@@ -46,7 +50,7 @@ type Monitor struct {
 	known map[quorate.TenantID]monitored // belongs to Run
 }
 
-// monitored is a tenant with rules or unconfirmed changes.
+// monitored is a tenant with rules, long filters or unconfirmed changes.
 type monitored struct {
 	Finding
 	// inputs describes the metadata from which the finding was made.
@@ -113,7 +117,7 @@ func (m *Monitor) update(ctx context.Context) (unfinished bool) {
 	}
 	var findings []Finding
 	for _, id := range slices.Sorted(maps.Keys(m.known)) {
-		if f := m.known[id].Finding; f.Unconfirmed != nil || len(f.CutRules) > 0 {
+		if f := m.known[id].Finding; f.Unconfirmed != nil || len(f.CutRules)+len(f.Unmatched) > 0 {
 			findings = append(findings, f)
 		}
 	}
@@ -136,7 +140,7 @@ func (m *Monitor) plan(cluster *metasvc.Map) []job {
 	known := make(map[quorate.TenantID]monitored)
 	for _, t := range m.tenants() {
 		changes, _ := fileChanges(cluster, t, m.now().UnixMilli())
-		if t.Deleted != 0 || len(changes)+len(groups[t.ID]) == 0 {
+		if t.Deleted != 0 || len(changes)+len(groups[t.ID])+len(longFilters(cluster, t)) == 0 {
 			continue
 		}
 		state, next := m.known[t.ID], job{t, fmt.Sprint(t.Name, RulesOf(cluster, t), changes, groups[t.ID])}
@@ -178,7 +182,11 @@ func (m *Monitor) count(ctx context.Context, j job) monitored {
 	if rulesErr == nil {
 		state.CutRules = rules
 	}
+	unmatched, filtersErr := m.reporter.Unmatched(ctx, t)
+	if filtersErr == nil {
+		state.Unmatched = unmatched
+	}
 	state.counted, state.took = time.Now(), time.Since(began)
-	state.failed = err != nil || rulesErr != nil || unconfirmed != nil && unconfirmed.Report.Failure != nil
+	state.failed = cmp.Or(err, rulesErr, filtersErr) != nil || unconfirmed != nil && unconfirmed.Report.Failure != nil
 	return state
 }

@@ -3,11 +3,13 @@ package retentionreport
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
@@ -102,6 +104,60 @@ func (r Reporter) Hidden(ctx context.Context, t metasvc.Tenant) (*cardinality.Co
 		return nil, nil, err
 	}
 	return new(hidden.Total()), c.incomplete, nil
+}
+
+// Shortens reports whether a change of a tenant shortens the retention of a stored series, however young that is.
+func (r Reporter) Shortens(ctx context.Context, before, after metasvc.Tenant) (bool, error) {
+	m, c := r.Map(), &count{Reporter: r, tenant: before}
+	metrics, err := c.shortened(ctx, RulesOf(m, before), RulesOf(m, after))
+	if err == nil && len(metrics) == 0 && len(c.incomplete) > 0 {
+		err = errors.New(c.incomplete[0])
+	}
+	return len(metrics) > 0, err
+}
+
+// IdleFilters returns a sentence for each filter of a tenant that decides the retention of no stored series.
+func (r Reporter) IdleFilters(ctx context.Context, t metasvc.Tenant) ([]string, error) {
+	return (&count{Reporter: r, tenant: t}).idleFilters(ctx, t.RetentionFilters)
+}
+
+// Unmatched returns the filters that are to keep series longer than the others, and match none. A tenant without
+// any series has none.
+func (r Reporter) Unmatched(ctx context.Context, t metasvc.Tenant) (unmatched []retention.Filter, _ error) {
+	c := &count{Reporter: r, tenant: t}
+	for _, f := range longFilters(r.Map(), t) {
+		matchers, err := c.selectors.Matchers(f.Selector)
+		if err != nil {
+			return nil, err
+		}
+		found, err := c.exists(ctx, reader.CostQuestion{Series: selection.Condition{Any: [][]*labels.Matcher{matchers}}})
+		if err != nil {
+			return nil, err
+		}
+		if !found {
+			unmatched = append(unmatched, f)
+		}
+	}
+	if len(unmatched) == 0 {
+		return nil, nil
+	}
+	if hasSeries, err := c.exists(ctx, reader.CostQuestion{}); !hasSeries {
+		return nil, err
+	}
+	return unmatched, nil
+}
+
+// longFilters returns the filters of a tenant that are longer than its general retention under some policy.
+func longFilters(m *metasvc.Map, t metasvc.Tenant) (long []retention.Filter) {
+	for _, f := range t.RetentionFilters {
+		for _, rule := range RulesOf(m, t) {
+			if f.Keep > rule.General {
+				long = append(long, f)
+				break
+			}
+		}
+	}
+	return long
 }
 
 func (c *count) costs(ctx context.Context, q reader.CostQuestion) (cardinality.Costs, error) {
