@@ -3,12 +3,17 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/declared"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
@@ -105,6 +110,19 @@ func (t *routeTable) serveLimits(w http.ResponseWriter, r *http.Request) {
 // tenantsFileTimeout bounds how long a start waits for the tenants file to be applied.
 const tenantsFileTimeout = 3 * time.Second
 
+// checkTenantsFile fails a first start whose tenants file is invalid. No earlier file is in force then, so
+// tenants would be created under the default policy, and without their limits.
+func (n *Node) checkTenantsFile(first bool) error {
+	path := n.settings.MultiTenancy.TenantsFile
+	if !first || path == "" {
+		return nil
+	}
+	if _, err := registry.ReadFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) { // the status reports a missing one
+		return fmt.Errorf("tenants file: %w", err)
+	}
+	return nil
+}
+
 // awaitTenantsFile waits a while until the cluster has the state of the file with tenants. Else the
 // first write would create its tenant under the default policy and without its limits.
 func (n *Node) awaitTenantsFile(ctx context.Context) {
@@ -128,12 +146,21 @@ func (n *Node) awaitTenantsFile(ctx context.Context) {
 // one, until the context ends.
 func (n *Node) followTenantsFile(ctx context.Context) {
 	follower := registry.Follower{
-		Registry: registry.Registry{Client: n.meta.Client},
-		Path:     n.reloader.tenantsFile,
-		Leads:    func() bool { _, leads := n.meta.LeadingSince(); return leads },
-		Applied:  func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
-		Now:      n.options.Now,
-		Logger:   n.logger,
+		Registry:   registry.Registry{Client: n.meta.Client},
+		Path:       n.reloader.tenantsFile,
+		Leads:      func() bool { _, leads := n.meta.LeadingSince(); return leads },
+		Dissenters: n.dissenters,
+		Shortens:   n.retentionReports().Shortens,
+		Applied:    func(err error) { n.reloader.metrics.note(tenantsFileName, err, n.options.Now()) },
+		Now:        n.options.Now,
+		Logger:     n.logger,
 	}
 	follower.Run(ctx)
+}
+
+// dissenters is registry.Follower.Dissenters.
+func (n *Node) dissenters(ctx context.Context, file registry.File, hasPath bool) []string {
+	isSelf := func(node *metasvc.Node) bool { return node.ID == n.member.identity.Node }
+	others := slices.DeleteFunc(slices.Clone(n.meta.Client.Map().Nodes()), isSelf)
+	return declared.Dissenters(others, n.operation.Reports(ctx), file, hasPath)
 }

@@ -152,6 +152,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	wasEmpty := n.member.identity.Cluster.IsZero()
+	if err := n.checkTenantsFile(wasEmpty); err != nil {
+		return err
+	}
 	known, err := n.member.meetCluster(ctx)
 	if err != nil {
 		return err

@@ -150,7 +150,7 @@ func runRetentionModel(t *testing.T, seed uint64) {
 	steps := map[string]func(){
 		"change": m.change, "another change": m.change, "undo": m.undo, "late samples": m.writeLate, "more late samples": m.writeLate,
 		"seal": m.seal, "deletion": m.delete, "some days": func() { m.pass(1 + m.random.IntN(9)) }, "purge": m.purge,
-		"restore": m.restore, "lost node": m.loseNode, "rollback": m.rollBack, "complete rollback": m.rollBackCompleteFile,
+		"restore": m.restore, "lost node": m.loseNode, "rollback": m.rollBack, "late rollback": m.rollBackLate,
 	}
 	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), testsize.Of(1, 2))
 	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
 
@@ -113,7 +114,7 @@ func TestLimitsActAtOnce(t *testing.T) {
 		t.Errorf("a long query: %d %s", status, text)
 	}
 	write("a", "m1", http.StatusNoContent, "")
-	write("a", "m1", http.StatusTooManyRequests, "ingestion_rate")
+	write("a", "m1", http.StatusServiceUnavailable, "ingestion_rate")
 	clock.Move(10 * time.Second) // the use is cached for so long
 	if status, text := c.Request(t, http.MethodGet, "/api/v1/limits", nil, "X-Scope-OrgID", "a"); status != http.StatusOK || !strings.Contains(text, `{"name":"max_global_series_per_user","value":2,"used":2}`) {
 		t.Errorf("the limits are %d %s", status, text)
@@ -287,6 +288,25 @@ func TestANodeServesOnlyAfterItsTenantsFileIsAppliedOrWarns(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstStartFailsWithAnInvalidTenantsFile(t *testing.T) {
+	t.Parallel()
+	s := testserver.Settings(t.TempDir())
+	s.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yaml")
+	write := func(rate string) {
+		require.NoError(t, os.WriteFile(s.MultiTenancy.TenantsFile, []byte("limits: {ingestion_rate: "+rate+"}"), 0o600))
+	}
+	write("100.000")
+	_, err := Start(t.Context(), s, Options{Now: testserver.Now, Logger: slog.New(slog.DiscardHandler), Registry: prometheus.NewRegistry()})
+	require.ErrorContains(t, err, "tenants.yaml:1: limits: ingestion_rate: 100.000 is ambiguous")
+
+	write("100000")
+	n := startNode(t, s)
+	testwait.For(t, "the limit", func() bool { return len(n.meta.Client.Map().Cluster.Overrides) == 1 })
+	require.NoError(t, n.Close())
+	write("5.000")
+	require.Equal(t, "100000", startNode(t, s).meta.Client.Map().Cluster.Overrides[0].Value)
+}
+
 func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 	t.Parallel()
 	s := testserver.MonthSettings(t.TempDir())
@@ -298,8 +318,9 @@ func TestATenantsFileThatIsNotAppliedIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("tenants: {a: {}, b: 5}")
+	write("tenants: {a: {}}")
 	n := startNode(t, s)
+	write("tenants: {a: {}, b: 5}")
 	gauge := func(want string) {
 		t.Helper()
 		testwait.Until(t, "the metric", func() error {

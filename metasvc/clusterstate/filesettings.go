@@ -32,7 +32,8 @@ type FileSetting struct {
 	SettingID
 	// Left means that the file no longer has the key. The setting stays in force, but nothing is removed by it.
 	Left bool
-	// Before is the value that a policy had without the file, or "" if that is unknown.
+	// Before is the value that a policy had without the file, or "" if that is unknown. For a tenant's policy,
+	// it is the earlier policy, or "" for the default one.
 	Before string
 }
 

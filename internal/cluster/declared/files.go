@@ -30,6 +30,8 @@ type reading struct {
 	report     problems.Settings
 	retentions map[string]time.Duration
 	tenants    registry.File
+	// hasTenants means that the settings name a tenants file.
+	hasTenants bool
 	invalid    bool
 }
 
@@ -49,6 +51,7 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 	path := cmp.Or(f.settings.MultiTenancy.TenantsFile, r.running.MultiTenancy.TenantsFile)
 	if err := f.readTenants(path); err != nil {
 		r.reject(problems.TenantsFile, err)
+		r.invalid = r.invalid || tenants.KeepsMore(registry.File{}) // it may have been deleted to undo a retention
 	} else if path != "" || r.running.Cluster.HasRole("meta") {
 		r.report.Shared[problems.TenantsFile] = digest(f.tenants.String())
 	}
@@ -57,7 +60,7 @@ func (f *files) read(live *config.Live, tenants registry.Registry) reading {
 	// A withheld retention may be meant as any other. So it stops drops and edits as an invalid file does.
 	policy := tenants.Client.Map().PolicyNamed(metasvc.DefaultPolicyName)
 	r.invalid = r.invalid || len(withheld) > 0 || isWithheld(r.running, policy) || isWithheld(&f.settings, policy)
-	r.tenants, r.retentions = f.tenants, tenants.Retentions(f.tenants)
+	r.tenants, r.hasTenants, r.retentions = f.tenants, path != "", tenants.Retentions(f.tenants)
 	asking := &f.settings
 	if asking.RetentionAbsent() { // an absent setting deletes nothing
 		asking = r.running

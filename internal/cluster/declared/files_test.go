@@ -109,7 +109,6 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 		{"retention: 9d", true},
 		{"retention_filters: ['up:2d']", false},
 		{"retention_filters: ['up:5d']", true},
-		{"retention_filters: []", true},
 	} {
 		save(tenants, "tenants: {old: {"+step.lines+"}}")
 		r.read()
@@ -118,4 +117,13 @@ func TestFilesCountAsTheyAreSaved(t *testing.T) {
 		require.NoError(t, err)
 		asks("default", 40, false)
 	}
+	stored := client.Tenants()[0]
+	ofFile := []clusterstate.FileSetting{{SettingID: clusterstate.FilterSetting(stored.RetentionFilters[0])}}
+	require.NoError(t, client.NoteFileSettings(t.Context(), []clusterstate.FileSettings{{Tenant: stored.ID, Settings: ofFile}}))
+	asks("default", 40, false)
+	require.NoError(t, os.Remove(tenants))
+	asks("default", 40, true) // it may have been deleted to undo the filter
+	save(tenants, "tenants: {old: {retention_filters: []}}")
+	r.read()
+	asks("default", 40, true) // until the leader has removed the filter
 }

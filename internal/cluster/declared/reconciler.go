@@ -143,7 +143,7 @@ func (r *Reconciler) declare() {
 	d := &metasvc.Declaration{Retentions: make(map[string]time.Duration), Buckets: r.given, Agreed: r.agreed}
 	r.awaitsFilters = false
 	for _, read := range []*reading{r.previous, r.last.Load()} {
-		pending, keepsMore := r.registry.PendingFilters(read.tenants), r.registry.KeepsMore(read.tenants)
+		pending, keepsMore := r.registry.PendingFilters(read.tenants), read.hasTenants && r.registry.KeepsMore(read.tenants)
 		d.Invalid, r.awaitsFilters = d.Invalid || read.invalid || keepsMore, r.awaitsFilters || len(pending) > 0 || keepsMore
 		for _, asked := range []map[string]time.Duration{read.retentions, pending} {
 			for policy, retention := range asked {

@@ -25,14 +25,6 @@ type warned struct {
 	warnings []string
 }
 
-// withWarnings adds warnings to data, which may have some already.
-func withWarnings(data any, warnings []string) warned {
-	if w, is := data.(warned); is {
-		return warned{w.data, append(w.warnings, warnings...)}
-	}
-	return warned{data, warnings}
-}
-
 // respond sends a response. A client that asks again and again may send its ETag back, as
 // browsers do, and gets the data only if they have changed.
 func respond(w http.ResponseWriter, r *http.Request, data any, err error) {

@@ -221,6 +221,11 @@ func (a *API) serveNewest(serve func(*http.Request) (any, error), r *http.Reques
 // WatchProblems remembers what goes wrong in the cluster, until the context ends.
 func (a *API) WatchProblems(ctx context.Context) { a.watcher.run(ctx) }
 
+// Reports returns what the nodes say about themselves, as far as they answer.
+func (a *API) Reports(ctx context.Context) map[quorate.NodeID]problems.Report {
+	return a.cluster.reports(ctx, a.cluster.others())
+}
+
 // ShortSets returns how many sets lack a usable replica, as of the last look, or NaN if that is not
 // known.
 func (a *API) ShortSets() float64 { return a.watcher.shortSets() }

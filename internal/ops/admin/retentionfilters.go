@@ -186,9 +186,16 @@ func (a *retentionAPI) addFindings(ctx context.Context, s *RetentionState, t met
 	if s.CutRules, err = a.reports.CutRules(ctx, t); err != nil {
 		return append(warnings, err.Error())
 	}
+	found, err := a.reports.IdleFilters(ctx, t)
+	if err != nil {
+		return append(warnings, err.Error())
+	}
 	for _, rule := range s.CutRules {
-		if !slices.Contains(warnings, rule.String()) {
-			warnings = append(warnings, rule.String())
+		found = append(found, rule.String())
+	}
+	for _, warning := range found {
+		if !slices.Contains(warnings, warning) {
+			warnings = append(warnings, warning)
 		}
 	}
 	return warnings
@@ -242,8 +249,8 @@ func (a *retentionAPI) change(r *http.Request) (any, error) {
 
 // describe says what the metadata tell of a change.
 func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange, warnings []string) {
-	sameGeneral, sameFilters := before.Retention == after.Retention, slices.Equal(before.RetentionFilters, after.RetentionFilters)
-	c = RetentionChange{Tenant: before.Name, Before: a.rulesOf(before), After: a.rulesOf(after), Already: sameGeneral && sameFilters}
+	same := before.Retention == after.Retention && slices.Equal(before.RetentionFilters, after.RetentionFilters)
+	c = RetentionChange{Tenant: before.Name, Before: a.rulesOf(before), After: a.rulesOf(after), Already: same}
 	if c.Already {
 		return c, nil
 	}
@@ -251,7 +258,8 @@ func (a *retentionAPI) describe(before, after metasvc.Tenant) (c RetentionChange
 		c.GraceEnds = toSecond(a.now().Add(retention.Grace).UnixMilli())
 	}
 	warnings = a.tenantsFile.keptOf(before, func(t registry.Tenant) bool {
-		return !sameGeneral && t.Retention != "" || !sameFilters && t.Filters != nil
+		reverted := t.AppliedTo(after)
+		return reverted.Retention != after.Retention || !slices.Equal(reverted.RetentionFilters, after.RetentionFilters)
 	})
 	warnings = append(warnings, a.tenancy.RetentionWarning(after))
 	warnings = append(warnings, registry.FilterWarnings(after.RetentionFilters)...)

@@ -193,7 +193,7 @@ func TestTheStatusReportsWhatAFileHasHidden(t *testing.T) {
 	require.Nil(t, get[admin.RetentionState](t, n, "retention").Unconfirmed, "the first filters hide nothing")
 
 	const id = "retention/unconfirmed/1"
-	writeFile("30d", `"unused:1d"`)
+	writeFile("30d", `"invoices:1y", "unused:1d"`)
 	p := awaitEffect(t, n, id, "1 sample of 1 series")
 	require.Contains(t, p.Effect, "of invoices.")
 	require.Equal(t, "quorate ctl retention confirm --tenant=anonymous", p.Command)
@@ -206,6 +206,28 @@ func TestTheStatusReportsWhatAFileHasHidden(t *testing.T) {
 
 	writeFile("10d", `"invoices:2y", "unused:1d"`)
 	require.Contains(t, awaitEffect(t, n, id, "of up.").Command, "quorate ctl retention confirm --policy=own")
+}
+
+func TestAFilterLeavesWithTheFileUnlessThatHidesSamples(t *testing.T) {
+	t.Parallel()
+	settings := testserver.Settings(t.TempDir())
+	settings.MultiTenancy.TenantsFile = filepath.Join(t.TempDir(), "tenants.yml")
+	writeFile := func(filters string) {
+		path := settings.MultiTenancy.TenantsFile
+		require.NoError(t, os.WriteFile(path+".new", []byte("tenants: {anonymous: {retention: 30d, retention_filters: ["+filters+"]}}"), 0o600))
+		require.NoError(t, os.Rename(path+".new", path))
+	}
+	writeFile(`"invoices:2y", "misspelt:2y", "up:3d", "other:1d"`)
+	n := startNode(t, settings, testserver.Now)
+	writeDays(t, n, []int{1}, "invoices", "up")
+	awaitEffect(t, n, "retention/filters/1", `The filter {__name__="misspelt"}:2y keeps nothing.`)
+	_, text := n.RequestAdmin(t, http.MethodGet, "/api/v1/admin/retention", nil)
+	require.Contains(t, text, `{__name__=\"other\"}:1d matches no stored series`)
+
+	writeFile(`"other:1d"`)
+	awaitEffect(t, n, "settings/leftovers", `{__name__="invoices"}:2y`)
+	require.Equal(t, []string{`{__name__="invoices"}:2y`, `{__name__="other"}:1d`}, get[admin.RetentionState](t, n, "retention").Filters)
+	awaitEffect(t, n, "retention/filters/1", "")
 }
 
 func TestAHiddenPartOfABucketIsReportedUnlessTheTenantBeganWithThatRetention(t *testing.T) {

@@ -31,7 +31,9 @@ func TestARetentionIsRejectedIfDoubtfulAndSaysWhatItDeletes(t *testing.T) {
 		{"POST policies/alter?policy=p&retention=40m", http.StatusBadRequest, "not months"},
 		{"POST policies/alter?policy=p&retention=0h40m", http.StatusOK, "from 50m to 40m deletes"},
 		{"POST policies/alter?policy=p&retention=45m", http.StatusOK, "not months"},
-		{"POST tenants/limits?tenant=anonymous&limit=ingestion_rate=150.000", http.StatusOK, "is read as 150"},
+		{"POST tenants/limits?tenant=anonymous&limit=ingestion_rate=150.000", http.StatusBadRequest, "150.000 is ambiguous"},
+		{"POST tenants/limits?tenant=anonymous&limit=ingestion_rate=1&limit=ingestion_rate=2", http.StatusBadRequest, "is given twice"},
+		{"POST policies/alter?policy=p&shards=010", http.StatusBadRequest, "is ambiguous"},
 		{"POST policies/create?policy=q&retention=1y6m", http.StatusOK, "not months"},
 		{"POST tenants/retention?tenant=anonymous&retention=90m", http.StatusOK, "not months"},
 	} {

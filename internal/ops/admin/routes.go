@@ -295,7 +295,7 @@ func (a *API) retentionRoutes() endpoints {
 		// Commands: retention end-grace --dry-run
 		"GET /api/v1/admin/retention/end-grace": only(a.retention.previewGraceEnd, "tenant", "policy", "all_tenants"),
 
-		// Lists the settings that have left the tenants file and are still in force.
+		// Lists the settings that have left the tenants file, and stay in force until an operator decides.
 		//   - tenant, policy: only the settings of one tenant, or of one policy.
 		// Commands: leftovers list
 		"GET /api/v1/admin/leftovers": only(leftovers.serve(func(context.Context, registry.Whose) error { return nil }), "tenant", "policy"),

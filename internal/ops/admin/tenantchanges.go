@@ -167,9 +167,14 @@ func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
 
 // tenantLimits lists the limits of a tenant, or those of all tenants.
 func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
+	return a.limitsOf(r, func(ofFile []limits.Override) bool { return len(ofFile) > 0 })
+}
+
+// limitsOf is tenantLimits. It warns of the tenants file if concerns is true for the limits there.
+func (a *tenantAPI) limitsOf(r *http.Request, concerns func(ofFile []limits.Override) bool) (any, error) {
 	name := r.FormValue("tenant")
 	if name == "" {
-		m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Complete || f.Limits != nil })
+		m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Complete || concerns(f.Limits) })
 		if m.Cluster != nil {
 			warnings = append(warnings, a.tenancy.StartTimestampWarnings(m.Cluster.Overrides)...)
 		}
@@ -179,7 +184,7 @@ func (a *tenantAPI) tenantLimits(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings := a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return t.Limits != nil })
+	warnings := a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return concerns(t.Limits) })
 	return warnedLimits(listLimits(a.client.Map(), registry.OwnLimits(t)), append(warnings, a.tenancy.StartTimestampWarnings(t.Overrides)...)), nil
 }
 
@@ -199,7 +204,9 @@ func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
 	}
 	var changes []limits.Override
-	var misread []string
+	isGiven := func(name string) bool {
+		return slices.ContainsFunc(changes, func(o limits.Override) bool { return o.Name == name })
+	}
 	for _, text := range r.Form["limit"] {
 		name, value, found := strings.Cut(text, "=")
 		if !found {
@@ -212,10 +219,10 @@ func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		changes = append(changes, o)
-		if warning := limits.MisreadingOfText(o, value); warning != "" {
-			misread = append(misread, warning)
+		if isGiven(name) {
+			return nil, quorate.Errorf(quorate.Invalid, "%s is given twice", name)
 		}
+		changes = append(changes, o)
 	}
 	if len(changes) == 0 {
 		return nil, quorate.Errorf(quorate.Invalid, "no limit is given, as in limit=ingestion_rate=100000")
@@ -224,11 +231,12 @@ func (a *tenantAPI) setLimits(r *http.Request) (any, error) {
 	if (name == "") != (r.FormValue("all") == "true") {
 		return nil, quorate.Errorf(quorate.Invalid, "name either a tenant, or all=true for all tenants")
 	}
-	if err := a.tenancy.SetLimits(r.Context(), name, changes, false); err != nil {
+	if err := a.tenancy.SetLimits(r.Context(), name, changes); err != nil {
 		return nil, err
 	}
-	list, err := a.tenantLimits(r)
-	return withWarnings(list, misread), err
+	return a.limitsOf(r, func(ofFile []limits.Override) bool {
+		return slices.ContainsFunc(ofFile, func(o limits.Override) bool { return isGiven(o.Name) })
+	})
 }
 
 // tenantsFile returns the path of the file in whose state the tenants are kept, or "".

@@ -169,7 +169,7 @@ func (t Tenant) writeDrop(advice *Advice, metric string) error {
 		}
 		advice.Command = shelltext.Line(command, t.Name, relabelLimit+"="+string(value))
 	}
-	// The limits in a file replace all of the tenant's.
+	// The lines replace the tenant's section in the file, and a limit that leaves that is removed.
 	own := make(map[string]string)
 	maps.Copy(own, t.Limits)
 	own[relabelLimit] = string(value)

@@ -24,6 +24,9 @@ func decodeEntries[E any](list *yaml.Node, maxEntries int, decode func(*E, *yaml
 	for i := range nodes {
 		entries[i] = new(E)
 		if err := decode(entries[i], &nodes[i]); err != nil {
+			if _, hasLine := errors.AsType[*LineError](err); !hasLine {
+				err = &LineError{nodes[i].Line, err}
+			}
 			return nil, fmt.Errorf("entry %d: %w", i+1, err)
 		}
 	}
@@ -38,14 +41,14 @@ func decodeSection(section *yaml.Node, to any, keys ...string) error {
 	return section.Decode(to)
 }
 
-// checkKeys names no line, because the section may be of the recorded JSON.
+// checkKeys rejects unknown and repeated keys.
 func checkKeys(section *yaml.Node, known []string) error {
 	switch _, err := yamlfile.Entries(section, known...); {
 	case err == nil:
 		return nil
 	case err.Key != "" && !slices.Contains(known, err.Key):
-		return fmt.Errorf("%q is not a key; known are %s", err.Key, strings.Join(known, ", "))
+		return &LineError{err.Line, fmt.Errorf("%q is not a key; known are %s", err.Key, strings.Join(known, ", "))}
 	default:
-		return errors.New(err.Reason)
+		return &LineError{err.Line, errors.New(err.Reason)}
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
 // LabelSetsLimit is the name of the limit for Limits.LabelSets.
@@ -117,7 +119,7 @@ func maxSeriesOf(section *yaml.Node) (int, error) {
 		return 0, err
 	}
 	n, err := strconv.ParseFloat(limits.MaxSeries, 64) // Helm writes a million as 1e+06
-	if err != nil || check(&n) != nil || n != float64(int(n)) || ambiguousNumber.MatchString(limits.MaxSeries) {
+	if err != nil || check(&n) != nil || n != float64(int(n)) || yamlfile.CheckNumber(limits.MaxSeries) != nil {
 		return 0, fmt.Errorf("max_series is %s, and must be a whole number such as 100000", limits.MaxSeries)
 	}
 	return int(n), nil

@@ -27,18 +27,18 @@ type Override struct{ Name, Value string }
 // Parse returns the override for a limit with a value in YAML, as a user writes it. The
 // error is of kind Invalid and names the limit and its rule.
 func Parse(name, value string) (Override, error) {
-	document := yaml.Node{Content: []*yaml.Node{{Kind: yaml.ScalarNode, Tag: "!!null"}}} // stays for an empty value
-	if err := yaml.Unmarshal([]byte(value), &document); err != nil {
-		known := find(name)
-		if known == nil {
-			return Override{}, errUnknown(name)
-		}
+	known := find(name)
+	if known == nil {
+		return Override{}, errUnknown(name)
+	}
+	root, err := yamlfile.Parse("value", []byte(value), maxAliasBytes)
+	if err != nil {
 		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %q is not valid YAML: %w; write %s", name, value, err, kindOf(known.field(new(Limits))))
 	}
-	if err := yamlfile.CheckAliases(&document, maxAliasBytes); err != nil {
-		return Override{}, quorate.Errorf(quorate.Invalid, "%s: %w", name, err)
+	if root == nil {
+		return Override{Name: name}, nil
 	}
-	return Encode(name, document.Content[0])
+	return Encode(name, root)
 }
 
 // Encode is Parse for a value of a document from package yamlfile. Null removes the override.
@@ -99,6 +99,9 @@ func (l *limit) set(to *Limits, value string) error {
 	}
 	if err := check(parsed.Interface()); err != nil {
 		return fmt.Errorf("%s: %w", value, err)
+	}
+	if rules, ok := parsed.Interface().(*[]*relabel.Config); ok {
+		*rules = withoutUnsound(*rules, value)
 	}
 	field.Set(parsed.Elem())
 	return nil

@@ -10,6 +10,9 @@ import (
 // overrides. Each warning begins with the name of its limit.
 func PatternWarnings(overrides []Override) (warnings []string) {
 	for _, o := range overrides {
+		if o.Name == relabelLimit {
+			warnings = append(warnings, patternlint.About(o.Name, unsoundWarnings(o.Value)...)...)
+		}
 		var l Limits
 		l.Apply([]Override{o})
 		warnings = append(warnings, patternlint.About(o.Name, l.patternWarnings()...)...)

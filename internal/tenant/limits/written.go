@@ -1,11 +1,9 @@
 package limits
 
 import (
-	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -15,16 +13,27 @@ import (
 	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
-// ambiguousNumber matches numbers that YAML reads in another way than people may mean them: 0100
-// is octal, and 100.000 is a hundred.
-var ambiguousNumber = regexp.MustCompile(`^(0[0-9]+|[1-9][0-9]{0,2}\.[0-9]{2}0)$`)
+// LineError is an error at one line of a value that may have several. Its text does not name the line,
+// because only a file has lines that mean something to the user.
+type LineError struct {
+	Line int
+	Err  error
+}
+
+// Error returns the text of Err.
+func (e *LineError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *LineError) Unwrap() error { return e.Err }
 
 // jsonOf converts the value of a field as a user has written it. It returns "" for no value.
 func jsonOf(field any, node *yaml.Node) (string, error) {
 	node = yamlfile.Resolve(node)
+	if err := checkWritten(field, node); err != nil {
+		return "", err
+	}
 	var value any
-	err := node.Decode(&value)
-	if err != nil {
+	if err := node.Decode(&value); err != nil {
 		return "", fmt.Errorf("is not valid YAML: %w", err)
 	}
 	if value == nil {
@@ -33,13 +42,8 @@ func jsonOf(field any, node *yaml.Node) (string, error) {
 	switch field.(type) {
 	case *int, *float64:
 		value = numberOf(value, node.Value)
-	case *LabelSets, *BlockedQueries:
-		value, err = verbatim{node}, checkTexts(node, false)
-	case *[]*relabel.Config, *string, *[]string:
+	case *LabelSets, *BlockedQueries, *[]*relabel.Config, *string, *[]string:
 		value = verbatim{node}
-	}
-	if err != nil {
-		return "", err
 	}
 	encoded, err := json.Marshal(value)
 	if err != nil { // such as .nan, or a section with a key that is no text
@@ -58,52 +62,35 @@ func numberOf(value any, written string) any {
 	return value
 }
 
-// Misreading says why the value of a limit is hardly meant as it is read, or returns "". Encode must
-// have accepted the value. It is no error, because 0.2.0 accepted it too.
-func Misreading(o Override, written *yaml.Node) string {
-	var err error
-	written = yamlfile.Resolve(written)
-	switch find(o.Name).field(new(Limits)).(type) {
+// checkWritten rejects what the JSON of a value no longer shows, or shows without its line.
+func checkWritten(field any, node *yaml.Node) error {
+	switch field.(type) {
 	case *int, *float64:
-		if ambiguousNumber.MatchString(written.Value) {
-			err = fmt.Errorf("%s is read as %s: write it without leading zeros, separators of thousands and zeros after the point", written.Value, o.Value)
+		if err := yamlfile.CheckNumber(node.Value); err != nil {
+			return fmt.Errorf("%s %w", node.Value, err)
 		}
-	case *[]*relabel.Config:
-		err = cmp.Or(checkRuleKeys(written), checkTexts(written, false))
 	case *string, *[]string:
-		err = checkTexts(written, true)
-	}
-	if err == nil {
-		return ""
-	}
-	return o.Name + ": " + err.Error()
-}
-
-// MisreadingOfText is Misreading for a value that Parse has accepted.
-func MisreadingOfText(o Override, written string) string {
-	var document yaml.Node
-	if yaml.Unmarshal([]byte(written), &document) != nil || len(document.Content) == 0 {
-		return ""
-	}
-	return Misreading(o, document.Content[0])
-}
-
-// checkTexts finds texts without quotes that would match nothing by mistake. names means that
-// they are names of labels.
-func checkTexts(node *yaml.Node, names bool) error {
-	node = yamlfile.Resolve(node)
-	for i, child := range node.Content {
-		sources := node.Kind == yaml.MappingNode && i%2 == 1 && node.Content[i-1].Value == "source_labels"
-		if err := checkTexts(child, names || sources); err != nil {
-			return err
+		return checkNames(node)
+	case *[]*relabel.Config:
+		if err := yamlfile.CheckNumbers[relabel.Config](node); err != nil {
+			return &LineError{err.Line, errors.New(err.Reason)}
+		}
+		return checkRules(node)
+	case *LabelSets, *BlockedQueries:
+		err := node.Decode(field)
+		if _, ofEntry := errors.AsType[*LineError](err); ofEntry { // set rejects other shapes
+			return fmt.Errorf("is not %s: %w", kindOf(field), err)
 		}
 	}
-	switch {
-	case node.Style != 0:
-	case strings.IndexAny(node.Value, "“”„‘’") == 0:
-		return fmt.Errorf("%s has typographic quotes, which are part of the value for YAML; write plain ones", node.Value)
-	case names && strings.ContainsAny(node.Value, " ,;"):
-		return fmt.Errorf("%q is read as the name of one label; write a list as [a, b], or put such a name into quotes", node.Value)
+	return nil
+}
+
+// checkNames rejects a label's name that is rather several, unless it has quotes. The node may be a list of names.
+func checkNames(node *yaml.Node) error {
+	for _, name := range append([]*yaml.Node{node}, node.Content...) {
+		if name = yamlfile.Resolve(name); name.Style == 0 && strings.ContainsAny(name.Value, " ,;") {
+			return &LineError{name.Line, fmt.Errorf("%q is read as the name of one label; write a list as [a, b], or put such a name into quotes", name.Value)}
+		}
 	}
 	return nil
 }
@@ -135,24 +122,4 @@ func (v verbatim) MarshalJSON() ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(value)
-}
-
-// checkRuleKeys finds keys that relabelling ignores. A rule with sourceLabels for
-// source_labels may drop every series.
-func checkRuleKeys(rules *yaml.Node) error {
-	var known []string
-	for field := range reflect.TypeFor[relabel.Config]().Fields() {
-		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); key != "-" {
-			known = append(known, key)
-		}
-	}
-	for i, rule := range rules.Content {
-		if rules.Kind != yaml.SequenceNode || yamlfile.Resolve(rule).Kind != yaml.MappingNode {
-			continue // set rejects other shapes
-		}
-		if err := checkKeys(rule, known); err != nil {
-			return fmt.Errorf("rule %d: %w", i+1, err)
-		}
-	}
-	return nil
 }

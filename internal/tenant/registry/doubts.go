@@ -7,16 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/common/model"
-
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Doubts lists the retentions of a file that probably have the wrong unit, and its misread limits.
+// Doubts lists the retentions of a file that probably have the wrong unit.
 func (f File) Doubts() (doubts []string) {
-	doubts = slices.Clone(f.misread)
 	for name, values := range f.Policies {
 		if err := DoubtNewPolicy(metasvc.DefaultPolicy(), values); err != nil {
 			doubts = append(doubts, fmt.Sprintf("policies.%s: the retention %v", name, err))
@@ -94,7 +92,7 @@ func (r Registry) Withhold(f File) (safe File, withheld []error) {
 		}
 		stays := "that of its policy"
 		if inForce != 0 {
-			stays = model.Duration(inForce).String()
+			stays = timetext.Duration(inForce)
 		}
 		withheld = append(withheld, quorate.Errorf(quorate.Invalid, "%s: the retention is not applied, and %s stays in force: %w", at, stays, doubt))
 		return true

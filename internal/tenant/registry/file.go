@@ -23,19 +23,17 @@ const maxFileBytes = 8 << 20
 // maxAliasBytes is how much text the aliases of a file may stand for: 13 KB for each of 10,000 tenants.
 const maxAliasBytes = 128 << 20
 
-// File is the intended state of tenants, policies and limits. What it does not name stays
-// as it is, unless the file is complete.
+// File is the intended state of tenants, policies and limits. A Follower removes what has left it.
+// What commands have set beside it stays.
 type File struct {
-	// Complete means that the file is the whole truth; see Registry.Completed.
+	// Complete means that what commands have set for tenants counts as having left the file.
 	Complete bool
-	// Limits are those for all tenants. Nil means that the file does not have them.
+	// Limits are those for all tenants. Nil means that the file does not have the section.
 	Limits   []limits.Override
 	Policies map[string]map[string]string
 	Tenants  map[string]Tenant
 	// Ignored are the names of Mimir's limits that have no effect here.
 	Ignored []string
-	// misread are the warnings about limits that are hardly meant as they are read.
-	misread []string
 }
 
 // String returns the text by which nodes compare their files. Unless the file is complete, it must be that
@@ -52,9 +50,9 @@ func (f File) String() string {
 type Tenant struct {
 	Policy    string
 	Retention string
-	// Limits are all of the tenant's limits. Nil means that the file does not have them.
+	// Limits replace those with their names. One without a value removes it. Nil means that the section is missing.
 	Limits []limits.Override
-	// Filters are all of its retention filters. Nil means that the file does not have them.
+	// Filters replace those with their selectors. One without a duration removes it. Nil means that the list is missing.
 	Filters []Filter
 	// InOverrides means that the tenant is in Mimir's section overrides.
 	InOverrides bool
@@ -108,7 +106,7 @@ func ParseFile(name string, content []byte) (File, error) {
 		case key == "complete":
 			f.Complete = p.boolean(key, node)
 		case key == "limits":
-			f.Limits = p.limits(key, p.section(key, node), limits.HasNoEffect)
+			f.Limits = p.limits(key, p.section(key, node))
 		case key == "policies":
 			for policy, values := range sorted(p.section(key, node)) {
 				f.Policies[policy] = p.policy(key+"."+policy, values)
@@ -134,7 +132,7 @@ func ParseFile(name string, content []byte) (File, error) {
 	if len(p.errs) > 0 {
 		return File{}, quorate.Errorf(quorate.Invalid, "%w", errors.Join(p.errs...))
 	}
-	f.Ignored, f.misread = slices.Sorted(maps.Keys(p.ignored)), p.misread
+	f.Ignored = slices.Sorted(maps.Keys(p.ignored))
 	return f, nil
 }
 
@@ -163,7 +161,7 @@ func (p *parser) ofTenants(at string, node *yaml.Node, name string) (t Tenant) {
 		case "retention_filters":
 			t.Filters = p.filters(under, value)
 		case "limits":
-			t.Limits = p.limits(under, p.section(under, value), limits.HasNoEffect)
+			t.Limits = p.limits(under, p.section(under, value))
 		default:
 			p.unknown(value, under, "policy", "retention", "limits", "retention_filters")
 		}
@@ -185,12 +183,7 @@ func (p *parser) ofOverrides(at string, node *yaml.Node, name string) (t Tenant)
 			p.fail(&value, at+"."+key, errors.New("is a key of the section tenants, not of overrides"))
 		}
 	}
-	for _, name := range []string{"blocked_queries", "limits_per_label_set"} { // up to 0.4.0, any value was ignored here
-		if list, set := values[name]; set {
-			values[name] = p.validEntries(at, name, &list)
-		}
-	}
-	t.Limits = p.limits(at, values, limits.MayBeOfMimir)
+	t.Limits = p.limits(at, values)
 	return t
 }
 

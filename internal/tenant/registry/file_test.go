@@ -16,7 +16,7 @@ import (
 func TestAFileWithFaultsNamesEach(t *testing.T) {
 	_, err := ParseFile("t.yaml", []byte(`
 limits: {ingestion_rate: fast, ingestion_rat: 1}
-policies: {year: {retention: forever}, month: {span: 1d, colour: red}}
+policies: {year: {retention: long}, month: {span: 1d, colour: red}}
 tenants:
   a/b: {}
   c: {retention: 7, limits: {max_label_names_per_series: -1}}
@@ -29,7 +29,7 @@ overrides:
 	}
 	for _, want := range []string{
 		`t.yaml:2: limits: ingestion_rate: "fast" is not a number`, `t.yaml:2: limits: "ingestion_rat" is not a limit`,
-		`t.yaml:3: policies.year: retention: "forever" is not a duration`, "t.yaml:3: policies.month: buckets.colour is not a setting",
+		`t.yaml:3: policies.year: retention: "long" is not a duration`, "t.yaml:3: policies.month: buckets.colour is not a setting",
 		"t.yaml:5: tenants.a/b:", "t.yaml:6: tenants.c.retention:", "t.yaml:6: tenants.c.limits: max_label_names_per_series: -1",
 		"t.yaml:9: overrides.d: the tenant is in the section tenants, too",
 	} {
@@ -62,7 +62,7 @@ func TestAWrongStructureIsExplainedWithoutGo(t *testing.T) {
 		"overrides: {a: {compactor_block_retention_period: 5d}}": `t.yaml:1: overrides.a: "compactor_block_retention_period" is not a limit; did you mean compactor_blocks_`,
 		"overrides: {a: {request_rate: 5,000}}":                  `t.yaml:1: overrides.a: "000" is not a limit`,
 		"overrides: {a: {retention: 5d}}":                        "t.yaml:1: overrides.a.retention: is a key of the section tenants",
-		"overrides:\n a:\n  b:\n   request_rate: 5":              "t.yaml:3: overrides.a.b: is not a limit, but has the limit request_rate",
+		"overrides:\n a:\n  cache_b:\n   request_rate: 5":        "t.yaml:3: overrides.a.cache_b: is not a limit, but has the limit request_rate",
 		"limits: {max_series: 5}":                                `t.yaml:1: limits: "max_series" is not a limit; known are`,
 		"overrides: {a: 5}":                                      "t.yaml:1: overrides.a: is not a list of `name: value` lines",
 		"limits: {drop_labels: a}":                               `t.yaml:1: limits: drop_labels: "a" is not a list of texts`,
@@ -117,7 +117,7 @@ func TestEveryOverrideOfMimirLoads(t *testing.T) {
 		max_exemplars_per_series_per_request max_fetched_chunks_per_query max_global_exemplars_per_user max_global_metadata_per_metric
 		max_label_names_limit max_label_names_per_info_series max_label_values_limit max_labels_query_length max_native_histogram_buckets
 		max_partial_query_length max_query_length max_series_query_limit name_validation_scheme native_histograms_ingestion_enabled
-		of_a_later_release otel_convert_histograms_to_nhcb otel_created_timestamp_zero_ingestion_enabled otel_keep_identifying_resource_attributes
+		otel_convert_histograms_to_nhcb otel_created_timestamp_zero_ingestion_enabled otel_keep_identifying_resource_attributes
 		otel_label_name_preserve_multiple_underscores otel_label_name_underscore_sanitization otel_metric_suffixes_enabled otel_native_delta_ingestion
 		otel_promote_scope_metadata otel_translation_strategy prom2_range_compat promote_otel_resource_attributes
 		reduce_native_histogram_over_max_buckets subquery_spin_off_enabled`)

@@ -91,7 +91,7 @@ func TestAFileChangesARetentionAndItsFiltersTogether(t *testing.T) {
 		{`retention: 3h`, "", `3h0m0s [{a="1"}:90d]`, 0},
 		{`retention_filters: ['{a="1"}:0h6m']`, "", `3h0m0s [{a="1"}:6m]`, 0},
 		{`retention_filters: ['{a="1"}:7m']`, "", `3h0m0s [{a="1"}:7m]`, 7 * time.Minute},
-		{`retention_filters: []`, "", `3h0m0s []`, 0},
+		{`retention_filters: []`, "", `3h0m0s [{a="1"}:7m]`, 0}, // only a Follower removes it
 	} {
 		file, err := ParseFile("f", []byte("tenants: {a: {"+step.lines+"}}"))
 		require.NoError(t, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
@@ -21,6 +20,11 @@ const (
 	retryEvery  = time.Second
 	// leadsEvery is how often a node with a file looks whether it has become the leader.
 	leadsEvery = 100 * time.Millisecond
+	// A file that is half written may be valid. So it is applied when readingsToApply passes in a row have read the same.
+	// What it lacks is removed after readingsToRemove, which takes five seconds.
+	readingsToApply, readingsToRemove = 2, 6
+	// judgeTimeout bounds the counts of one pass. They must not delay the removal of limits for long.
+	judgeTimeout = 5 * time.Second
 )
 
 // Follower keeps the cluster in the state of a file.
@@ -31,6 +35,11 @@ type Follower struct {
 	// Leads reports whether this node leads the metadata group. Only its file counts, so
 	// that nodes with different files do not undo each other's changes.
 	Leads func() bool
+	// Dissenters returns the other nodes that would set again what has left a file if they led. hasPath is false
+	// if this node has no file at all. Nothing is removed while there are some, as in the middle of a rollout.
+	Dissenters func(ctx context.Context, f File, hasPath bool) []string
+	// Shortens reports whether a change of a tenant shortens the retention of a stored series.
+	Shortens func(ctx context.Context, before, after metasvc.Tenant) (bool, error)
 	// Applied is told after each comparison why the cluster does not have the state of the file, or nil.
 	// That is also so while there is no file, or another node leads.
 	Applied func(error)
@@ -46,61 +55,73 @@ type Follower struct {
 	ignored, warnings []string
 	// nameDoubts are the logged doubts about the names of tenants.
 	nameDoubts []string
-	// last is the content of the file at the last pass, if it was complete.
-	last string
+	// last is the content of the file at the last pass, and readings is how many passes in a row have read it.
+	last     string
+	readings int
+	// dissenters are the logged nodes for which a removal waits.
+	dissenters []string
 	// patternWarnings are the logged warnings about selectors and patterns.
 	patternWarnings []string
 }
 
 // Run compares the cluster with the file until the context ends.
 func (f *Follower) Run(ctx context.Context) {
+	_, _ = f.read(f.Path()) // so that the first pass can apply it: a start waits only seconds for that
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for waiting.On(ctx, timer.C) == nil {
 		next, err := waiting.ToTick(FollowEvery), error(nil)
 		switch {
-		case f.Path() == "":
-			f.noteWithoutFile(ctx)
-		case !f.Leads():
-			next = leadsEvery
-		default:
+		case f.Leads():
 			var settled bool
 			if settled, err = f.pass(ctx); !settled {
 				next = retryEvery
 			}
+		case f.Path() != "":
+			next = leadsEvery
 		}
 		f.Applied(err)
 		timer.Reset(next)
 	}
 }
 
-// noteWithoutFile records that all settings have left the file, if the leader no longer has one.
-func (f *Follower) noteWithoutFile(ctx context.Context) {
-	if f.Leads() {
-		_ = f.Registry.noteOrigins(ctx, File{}, nil) // the next pass tries again
+// read reads the file, and counts how often it has been the same. Without a path, it is empty.
+func (f *Follower) read(path string) (file File, err error) {
+	if path != "" {
+		file, err = ReadFile(path)
 	}
+	if text := file.String(); err != nil || text != f.last {
+		f.last, f.readings = text, 0
+	}
+	if err == nil {
+		f.readings++
+	}
+	return file, err
 }
 
-// pass makes the changes that are missing. It reports whether the next pass can wait.
+// pass makes the changes that are missing. It reports whether the next pass can wait. A file that is missing or
+// invalid changes nothing.
 func (f *Follower) pass(ctx context.Context) (settled bool, _ error) {
 	path := f.Path()
-	file, err := ReadFile(path)
+	file, err := f.read(path)
 	refused := err != nil
-	if !f.isSteady(file) {
-		return false, f.lastError // it may be half written, and would then remove the rest
+	if !refused && f.readings < readingsToApply {
+		return false, f.lastError
 	}
 	if !refused {
 		refused, err = f.apply(ctx, path, file)
 	}
+	if !refused {
+		var failed error
+		settled, failed = f.remove(ctx, path, file)
+		err = errors.Join(err, failed)
+	}
 	if err == nil {
 		f.lastError, f.logged = nil, false
 		f.warn(ctx, path, file)
-		return true, nil
+		return settled, nil
 	}
 	lasts := f.lastError != nil && err.Error() == f.lastError.Error()
-	if lasts && errors.Is(err, fs.ErrNotExist) { // an editor may remove it for a moment
-		f.noteWithoutFile(ctx)
-	}
 	switch {
 	case !lasts || f.logged || ctx.Err() != nil:
 	case refused:
@@ -112,22 +133,10 @@ func (f *Follower) pass(ctx context.Context) (settled bool, _ error) {
 	return false, err
 }
 
-// isSteady reports false for a complete file until a second pass has read the same.
-func (f *Follower) isSteady(file File) bool {
-	if !file.Complete {
-		f.last = ""
-		return true
-	}
-	last := f.last
-	f.last = file.String()
-	return f.last == last
-}
-
-// apply brings the cluster into the state of a file, and records which settings are the file's.
+// apply gives the cluster the values of a file, and records which settings are the file's.
 func (f *Follower) apply(ctx context.Context, path string, file File) (refused bool, _ error) {
-	wanted := f.Registry.Completed(file)
-	policies, tenants := f.Registry.Client.Map(), f.Registry.tenantsOf(wanted)
-	changed, refused, err := f.Registry.Reconcile(ctx, wanted)
+	before, tenants := f.Registry.earlier(), f.Registry.tenantsOf(file)
+	changed, refused, err := f.Registry.Reconcile(ctx, file)
 	if refused {
 		return true, err
 	}
@@ -135,9 +144,45 @@ func (f *Follower) apply(ctx context.Context, path string, file File) (refused b
 		f.Logger.Info("tenants file applied", "path", path, "change", what)
 	}
 	if len(changed) > 0 {
-		f.warnOfShortenings(tenants, f.Registry.tenantsOf(wanted))
+		f.warnOfShortenings(tenants, f.Registry.tenantsOf(file))
 	}
-	return false, errors.Join(err, f.Registry.noteOrigins(ctx, file, policies))
+	return false, errors.Join(err, f.Registry.noteOrigins(ctx, file, before))
+}
+
+// remove removes what has left a file. It reports whether the next pass can wait. A restored cluster keeps
+// all during its hold, since its nodes may not have their file yet.
+func (f *Follower) remove(ctx context.Context, path string, file File) (settled bool, _ error) {
+	departures := f.Registry.departures(file)
+	switch {
+	case len(departures) == 0 || f.Registry.Client.Map().Cluster.OnHold():
+		return true, nil
+	case f.readings < readingsToRemove:
+		return false, nil
+	case f.isDisputed(ctx, path, file):
+		return true, nil
+	}
+	counting, cancel := context.WithTimeout(ctx, judgeTimeout)
+	defer cancel()
+	shortens := func(before, after metasvc.Tenant) (bool, error) { return f.Shortens(counting, before, after) }
+	var errs []error
+	for _, d := range departures {
+		changed, err := f.Registry.depart(ctx, d, shortens)
+		for _, what := range changed {
+			f.Logger.Info("settings that have left the tenants file are removed", "path", path, "change", what)
+		}
+		errs = append(errs, err)
+	}
+	return true, errors.Join(append(errs, f.Registry.noteOrigins(ctx, file, f.Registry.earlier()))...)
+}
+
+// isDisputed reports whether other nodes have another file, and logs that once.
+func (f *Follower) isDisputed(ctx context.Context, path string, file File) bool {
+	nodes := f.Dissenters(ctx, file, path != "")
+	if len(nodes) > 0 && !slices.Equal(nodes, f.dissenters) {
+		f.Logger.Info("settings that have left the tenants file stay until other nodes have the same file", "path", path, "nodes", nodes)
+	}
+	f.dissenters = nodes
+	return len(nodes) > 0
 }
 
 // warnOfShortenings logs what the new retentions of tenants delete.

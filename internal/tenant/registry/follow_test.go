@@ -47,7 +47,7 @@ func TestADoubtfulPatternOfTheFileIsAppliedAndLoggedOnce(t *testing.T) {
 	f := Follower{
 		Registry: openRegistry(t, leader), Path: func() string { return path }, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
-	for range 2 {
+	for range readingsToApply + 1 {
 		_, err := f.pass(t.Context())
 		require.NoError(t, err)
 	}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
@@ -16,38 +18,66 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// followed is a cluster with the policy "long" of a year, and a follower of its tenants file.
+// followed is a cluster with the policy "long" of a year, and a follower of its tenants file. Each filter
+// has series.
 type followed struct {
 	Follower
-	t *testing.T
+	t          *testing.T
+	dissenting []string
 }
 
 func newFollowed(t *testing.T) *followed {
 	t.Helper()
-	leader := metatest.NewCluster(t)
-	leader.Must(t, clusterstate.ActivateFormat{Format: clusterstate.GraceFormat, Term: 1},
-		clusterstate.CreatePolicy{Policy: metatest.Policy("long", func(p *clusterstate.PolicySpec) { p.Retention = 365 * metatest.Day })})
-	path := filepath.Join(t.TempDir(), "tenants.yml")
-	return &followed{t: t, Follower: Follower{
-		Registry: openRegistry(t, leader), Path: func() string { return path }, Leads: func() bool { return true },
-		Now: time.Now, Logger: slog.New(slog.DiscardHandler),
-	}}
+	return followCluster(t, clusterstate.GraceFormat)
 }
 
-// passOnce writes the file, and lets the follower read it once.
-func (f *followed) passOnce(content string) (settled bool) {
+func followCluster(t *testing.T, format quorate.Format) *followed {
+	t.Helper()
+	leader := metatest.NewCluster(t)
+	leader.Must(t, clusterstate.ActivateFormat{Format: format, Term: 1},
+		clusterstate.CreatePolicy{Policy: metatest.Policy("long", func(p *clusterstate.PolicySpec) { p.Retention = 365 * metatest.Day })})
+	path := filepath.Join(t.TempDir(), "tenants.yml")
+	f := &followed{t: t}
+	f.Follower = Follower{
+		Registry: openRegistry(t, leader), Path: func() string { return path }, Leads: func() bool { return true },
+		Dissenters: func(context.Context, File, bool) []string { return f.dissenting },
+		Shortens:   func(context.Context, metasvc.Tenant, metasvc.Tenant) (bool, error) { return true, nil },
+		Now:        time.Now, Logger: slog.New(slog.DiscardHandler),
+	}
+	return f
+}
+
+func (f *followed) save(content string) {
 	f.t.Helper()
 	require.NoError(f.t, os.WriteFile(f.Path(), []byte(content), 0o600))
-	settled, err := f.pass(f.t.Context())
-	require.NoError(f.t, err)
-	return settled
+}
+
+// settle makes as many passes as a removal needs, and returns the error of the last.
+func (f *followed) settle() (err error) {
+	for range readingsToRemove {
+		_, err = f.pass(f.t.Context())
+	}
+	return err
 }
 
 func (f *followed) write(content string) {
 	f.t.Helper()
-	if !f.passOnce(content) {
-		require.True(f.t, f.passOnce(content))
+	f.save(content)
+	require.NoError(f.t, f.settle())
+}
+
+// leaveAsIn060 empties the file, and makes all its settings leftovers.
+func (f *followed) leaveAsIn060() {
+	f.t.Helper()
+	for _, d := range f.Registry.departures(File{}) {
+		require.NoError(f.t, f.Registry.noteLeftovers(f.t.Context(), d.owner, d.gone))
 	}
+	f.write("")
+}
+
+func (f *followed) policyOfAcme() string {
+	f.t.Helper()
+	return f.Registry.Client.Map().Policy(lastPolicy(new(f.acme()))).Name
 }
 
 func (f *followed) acme() metasvc.Tenant {
@@ -66,56 +96,24 @@ func (f *followed) leftovers() (list []string) {
 
 func (f *followed) long() *metasvc.Policy { return f.Registry.Client.Map().PolicyNamed("long") }
 
-const fileWithEverything = `
-limits: {ingestion_rate: 100}
-policies: {long: {retention: 7d}}
-tenants:
-  acme: {policy: long, retention: 3d, retention_filters: ['{env="test"}:1d'], limits: {drop_labels: [pod]}}
-`
-
 var everythingLeft = []string{
-	"limits: ingestion_rate", "policies.long.retention: 1w", "tenants.acme.policy: long", "tenants.acme.retention: 3d",
+	"limits: ingestion_rate", "policies.long.late_window: 3h", "policies.week.retention: 1w", "tenants.acme.policy: week", "tenants.acme.retention: 3d",
 	`tenants.acme.retention_filters: {env="test"}:1d`, "tenants.acme.limits: drop_labels",
 }
 
-func (f *followed) requireRolledBack() {
-	f.t.Helper()
-	acme := f.acme()
-	require.Empty(f.t, f.leftovers())
-	require.Empty(f.t, f.Registry.Client.Map().Cluster.Overrides)
-	require.Equal(f.t, 365*metatest.Day, f.long().Retention)
-	require.EqualValues(f.t, 1, acme.Placements[len(acme.Placements)-1].Policy)
-	require.Zero(f.t, acme.Retention)
-	require.Empty(f.t, acme.RetentionFilters)
-	require.Empty(f.t, acme.Overrides)
-}
-
-func TestSettingsThatLeaveTheFileStayUntilTheyAreRemoved(t *testing.T) {
+func TestLeftoversOfAnUpgradeStayUntilTheyAreRemoved(t *testing.T) {
 	f := newFollowed(t)
 	f.write(fileWithEverything)
-	require.Empty(t, f.leftovers())
+	f.leaveAsIn060()
+	require.Equal(t, everythingLeft, f.leftovers())
+	f.write("limits: {request_rate: 1}\ntenants: {acme: {retention_filters: [], limits: {}}}")
+	f.write("complete: true")
+	require.Equal(t, everythingLeft, f.leftovers())
 	f.write("")
-	require.Equal(t, everythingLeft, f.leftovers())
-	require.Equal(t, 3*metatest.Day, f.acme().Retention)
-	f.write(fileWithEverything)
-	require.Empty(t, f.leftovers(), "they are back in the file")
-	f.noteWithoutFile(t.Context())
-	require.Equal(t, everythingLeft, f.leftovers())
 	require.NoError(t, f.Registry.RemoveLeftovers(t.Context(), Whose{}))
 	f.requireRolledBack()
-	require.NoError(t, f.Registry.AlterPolicy(t.Context(), "long", map[string]string{"retention": "7d"}))
+	require.NoError(t, f.Registry.AlterPolicy(t.Context(), "week", map[string]string{"retention": "7d"}))
 	require.Empty(t, f.leftovers(), "a command has set it this time")
-}
-
-func TestAllSettingsLeaveAFileThatStaysDeleted(t *testing.T) {
-	f := newFollowed(t)
-	f.write(fileWithEverything)
-	require.NoError(t, os.Remove(f.Path()))
-	for _, want := range [][]string{nil, everythingLeft} {
-		_, err := f.pass(t.Context())
-		require.ErrorIs(t, err, os.ErrNotExist)
-		require.Equal(t, want, f.leftovers())
-	}
 }
 
 // No command could keep or remove such a leftover, and it would stop all drops.
@@ -133,21 +131,21 @@ func TestTheLastNodeForgetsTheLeftoversOfTheDefaultPolicy(t *testing.T) {
 func TestKeptLeftoversAreLikeSettingsOfCommands(t *testing.T) {
 	f := newFollowed(t)
 	f.write(fileWithEverything)
-	f.write("")
+	f.leaveAsIn060()
 	require.NoError(t, f.Registry.KeepLeftovers(t.Context(), Whose{Tenant: f.acme().ID}))
 	f.write("")
-	require.Equal(t, everythingLeft[:2], f.leftovers())
+	require.Equal(t, everythingLeft[:3], f.leftovers())
 	require.Len(t, f.acme().RetentionFilters, 1)
 }
 
 func TestACommandTakesOverOnlyTheLeftoverThatItChanges(t *testing.T) {
 	f := newFollowed(t)
 	f.write(`tenants: {acme: {retention: 3d, retention_filters: ['a:1d'], limits: {ingestion_rate: 1, drop_labels: [pod]}}}`)
-	f.write("tenants: {acme: {}}")
+	f.leaveAsIn060()
 	filters, err := retention.ParseFilters([]string{"a:1d", "b:1y"})
 	require.NoError(t, err)
 	require.NoError(t, f.Registry.Client.SetRetention(t.Context(), f.acme().ID, new(5*metatest.Day), &filters))
-	require.NoError(t, f.Registry.SetLimits(t.Context(), "acme", []limits.Override{{Name: "ingestion_rate", Value: "2"}}, false))
+	require.NoError(t, f.Registry.SetLimits(t.Context(), "acme", []limits.Override{{Name: "ingestion_rate", Value: "2"}}))
 	require.Equal(t, []string{`tenants.acme.retention_filters: {__name__="a"}:1d`, "tenants.acme.limits: drop_labels"}, f.leftovers())
 
 	require.NoError(t, f.Registry.RemoveLeftovers(t.Context(), Whose{}))
@@ -155,23 +153,6 @@ func TestACommandTakesOverOnlyTheLeftoverThatItChanges(t *testing.T) {
 	require.Equal(t, 5*metatest.Day, acme.Retention)
 	require.Equal(t, filters[1:], acme.RetentionFilters)
 	require.Equal(t, []metasvc.Override{{Name: "ingestion_rate", Value: "2"}}, acme.Overrides)
-}
-
-func TestACompleteFileCanBeRolledBack(t *testing.T) {
-	f := newFollowed(t)
-	f.write("complete: true" + fileWithEverything)
-	f.write("complete: true\npolicies: {long: {retention: 5d}}\ntenants: {acme: {retention: 3d}}")
-	require.False(t, f.passOnce("complete: true"))
-	require.NotZero(t, f.acme().Retention, "the file may be half written")
-	f.write("complete: true")
-	f.requireRolledBack()
-}
-
-func TestACompleteFileShortensNoPolicyThatItLacks(t *testing.T) {
-	f := newFollowed(t)
-	f.write("complete: yes\npolicies: {long: {retention: 2y}, new: {retention: 5y}}")
-	f.write("complete: yes")
-	require.Equal(t, []string{"policies.long.retention: 2y", "policies.new.retention: 5y"}, f.leftovers())
 }
 
 func TestAPolicysValueFromBeforeTheRecordsCannotBeRemoved(t *testing.T) {
@@ -188,7 +169,7 @@ func TestOnlyAFileThatMayHideSeriesIsUnconfirmed(t *testing.T) {
 	unconfirmed := func() int { acme := f.acme(); return len(acme.UnconfirmedChanges(time.Now().UnixMilli())) }
 	f.write(`tenants: {acme: {retention_filters: ['a:2y', 'b:2y']}}`)
 	require.Zero(t, unconfirmed())
-	f.write(`tenants: {acme: {retention_filters: ['a:2y']}}`)
+	f.write(`tenants: {acme: {retention_filters: ['a:2y', 'b:1y']}}`)
 	require.Equal(t, 1, unconfirmed())
 	require.NoError(t, f.Registry.Client.ConfirmRetention(t.Context(), f.acme().ID, 0))
 	require.Zero(t, unconfirmed())
@@ -200,8 +181,7 @@ func TestAChangeThatIsRolledBackNeedsNoConfirmation(t *testing.T) {
 	f.write("tenants: {acme: {retention: 3d}}")
 	require.Equal(t, 1, unconfirmed())
 	f.write("")
-	require.Zero(t, unconfirmed(), "the status names the leftover instead")
-	require.NoError(t, f.Registry.RemoveLeftovers(t.Context(), Whose{}))
+	require.Zero(t, unconfirmed())
 	require.NoError(t, f.Registry.Client.SetTenantRetention(t.Context(), f.acme().ID, metatest.Day))
 	require.Zero(t, unconfirmed(), "a command has shortened it")
 }

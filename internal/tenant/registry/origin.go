@@ -5,8 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/prometheus/common/model"
-
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/timetext"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
@@ -19,6 +20,8 @@ type setting struct {
 	clusterstate.SettingID
 	// text is the value as a file has it. For a limit, it is the name.
 	text string
+	// name tells it from the others with its key: the name of a limit, or the selector of a filter.
+	name string
 }
 
 // owner is a record with settings: a tenant, a policy, or else the limits for all tenants.
@@ -61,7 +64,7 @@ func (r Registry) owners(wanted func(owner) bool) (list []owner) {
 
 func limitSettings(overrides []metasvc.Override) (list []setting) {
 	for _, o := range overrides {
-		list = append(list, setting{clusterstate.LimitSetting(o), o.Name})
+		list = append(list, setting{SettingID: clusterstate.LimitSetting(o), text: o.Name, name: o.Name})
 	}
 	return list
 }
@@ -73,21 +76,21 @@ func policySettings(p *metasvc.Policy) (list []setting) {
 		if key == clusterstate.KeyRetention {
 			id = clusterstate.RetentionSetting(p.Retention)
 		}
-		list = append(list, setting{id, values[key]})
+		list = append(list, setting{SettingID: id, text: values[key]})
 	}
 	return list
 }
 
 // tenantSettings leaves out the values that a tenant has anyway.
 func tenantSettings(t *metasvc.Tenant, m *metasvc.Map) (list []setting) {
-	if p := m.Policy(t.Placements[len(t.Placements)-1].Policy); p != nil && p.Name != metasvc.DefaultPolicyName {
-		list = append(list, setting{clusterstate.PolicySetting(p), p.Name})
+	if p := m.Policy(lastPolicy(t)); p != nil && p.Name != metasvc.DefaultPolicyName {
+		list = append(list, setting{SettingID: clusterstate.PolicySetting(p), text: p.Name})
 	}
 	if t.Retention != 0 {
-		list = append(list, setting{clusterstate.RetentionSetting(t.Retention), model.Duration(t.Retention).String()})
+		list = append(list, setting{SettingID: clusterstate.RetentionSetting(t.Retention), text: timetext.Duration(t.Retention)})
 	}
 	for _, f := range t.RetentionFilters {
-		list = append(list, setting{clusterstate.FilterSetting(f), f.String()})
+		list = append(list, setting{SettingID: clusterstate.FilterSetting(f), text: f.String(), name: f.Selector})
 	}
 	return append(list, limitSettings(t.Overrides)...)
 }
@@ -121,22 +124,70 @@ func (f File) keysOf(o owner) map[string]bool {
 	return map[string]bool{clusterstate.KeyLimits: f.Limits != nil}
 }
 
-// noteOrigins records which settings are those of a file, and which have left it. before is the map from
-// before the file was applied.
-func (r Registry) noteOrigins(ctx context.Context, f File, before *metasvc.Map) error {
-	if r.Client.Map().Format() < clusterstate.GraceFormat {
+// has reports whether a file gives a setting of a record, with whatever value.
+func (f File) has(o owner, s setting) bool {
+	entry := Tenant{Limits: f.Limits}
+	if o.tenant != nil {
+		_, entry = f.Of(o.tenant)
+	}
+	switch s.Key {
+	case clusterstate.KeyLimits:
+		return slices.ContainsFunc(entry.Limits, func(l limits.Override) bool { return l.Name == s.name })
+	case clusterstate.KeyFilters:
+		return keepOf(storable(entry.Filters), s.name) > 0
+	}
+	return f.keysOf(o)[s.Key]
+}
+
+// concerns reports whether a file says something about a record, or has done so.
+func (f File) concerns(o owner) bool {
+	return len(o.notes) > 0 || slices.Contains(slices.Collect(maps.Values(f.keysOf(o))), true)
+}
+
+// earlier is the cluster before a file was applied.
+type earlier struct {
+	*metasvc.Map
+	placed map[quorate.TenantID]quorate.PolicyID
+}
+
+func (r Registry) earlier() earlier {
+	before := earlier{r.Client.Map(), make(map[quorate.TenantID]quorate.PolicyID)}
+	for _, t := range r.Client.Tenants() {
+		before.placed[t.ID] = lastPolicy(&t)
+	}
+	return before
+}
+
+func lastPolicy(t *metasvc.Tenant) quorate.PolicyID { return t.Placements[len(t.Placements)-1].Policy }
+
+func (r Registry) recordsOrigins() bool { return r.Client.Map().Format() >= clusterstate.GraceFormat }
+
+// noteOrigins records which settings are those of a file, and forgets those that no longer exist.
+func (r Registry) noteOrigins(ctx context.Context, f File, before earlier) error {
+	if !r.recordsOrigins() {
 		return nil
 	}
 	var changes []clusterstate.FileSettings
-	concerned := func(o owner) bool {
-		return len(o.notes) > 0 || slices.Contains(slices.Collect(maps.Values(f.keysOf(o))), true)
-	}
-	for _, o := range r.owners(concerned) {
+	for _, o := range r.owners(f.concerns) {
 		if notes := o.notesUnder(f, before); !slices.Equal(notes, o.notes) {
 			changes = append(changes, o.change(notes))
 		}
 	}
 	return r.store(ctx, changes)
+}
+
+// noteLeftovers records that some settings of a record have left the file, and stay in force.
+func (r Registry) noteLeftovers(ctx context.Context, o owner, staying []setting) error {
+	if len(staying) == 0 || !r.recordsOrigins() {
+		return nil
+	}
+	notes := slices.Clone(o.notes)
+	for _, s := range staying {
+		note, _ := o.noteOf(s)
+		note.Left = true
+		notes = append(slices.DeleteFunc(notes, func(other clusterstate.FileSetting) bool { return other.SettingID == s.SettingID }), note)
+	}
+	return r.store(ctx, []clusterstate.FileSettings{o.change(notes)})
 }
 
 func (r Registry) store(ctx context.Context, changes []clusterstate.FileSettings) error {
@@ -168,43 +219,58 @@ func (o owner) noteOf(s setting) (note clusterstate.FileSetting, found bool) {
 	return clusterstate.FileSetting{SettingID: s.SettingID}, false
 }
 
-// notesUnder returns the notes that a record needs once a file is applied.
-func (o owner) notesUnder(f File, before *metasvc.Map) (notes []clusterstate.FileSetting) {
-	keys := f.keysOf(o)
+// notesUnder returns the notes that a record needs once a file is applied. A setting that has left the file keeps its note.
+func (o owner) notesUnder(f File, before earlier) (notes []clusterstate.FileSetting) {
 	for _, s := range o.settings {
 		note, known := o.noteOf(s)
-		note.Left = !keys[s.Key]
-		switch {
-		case note.Left && !known: // a command has set it
-			continue
-		case note.Left && note.Before == s.text: // the file had changed nothing
-			continue
-		case !known && o.policy != nil:
+		switch inFile := f.has(o, s); {
+		case inFile && known:
+			note.Left = false
+		case inFile:
 			note.Before = o.valueWithoutFile(s, before)
+		case !known: // a command has set it
+			continue
+		case note.Before == s.text: // the file had changed nothing
+			continue
 		}
 		notes = append(notes, note)
 	}
 	return notes
 }
 
-// valueWithoutFile returns the value that a policy had before the file set it, or "" if that is unknown. It
-// is unknown if the policy had the file's value already, as after an upgrade, unless that is the usual one.
-func (o owner) valueWithoutFile(s setting, before *metasvc.Map) string {
+// valueWithoutFile returns the value that a policy had before the file set it, or the policy that a tenant had.
+// It returns "" for other settings.
+func (o owner) valueWithoutFile(s setting, before earlier) string {
 	for _, note := range o.notes {
 		if note.Key == s.Key {
 			return note.Before
 		}
 	}
+	if o.policy != nil {
+		return o.policyValueWithoutFile(s, before)
+	}
+	if s.Key != clusterstate.KeyPolicy {
+		return ""
+	}
+	if p := before.Policy(before.placed[o.tenant.ID]); p != nil && p.Name != s.text && p.Name != metasvc.DefaultPolicyName {
+		return p.Name
+	}
+	return ""
+}
+
+// policyValueWithoutFile returns "" if the value is unknown. That is so if the policy had the file's value already,
+// as after an upgrade, unless that is the usual one.
+func (o owner) policyValueWithoutFile(s setting, before earlier) string {
 	usual := metasvc.DefaultPolicy()
 	if p := before.PolicyNamed(metasvc.DefaultPolicyName); p != nil && p.ID != o.policy.ID {
 		usual = p.PolicySpec
 	}
 	value := BucketsOf(usual).Values()[s.Key]
-	earlier := before.Policy(o.policy.ID)
-	if earlier == nil {
+	p := before.Policy(o.policy.ID)
+	if p == nil {
 		return value
 	}
-	if was := BucketsOf(earlier.PolicySpec).Values()[s.Key]; was != s.text || was == value {
+	if was := BucketsOf(p.PolicySpec).Values()[s.Key]; was != s.text || was == value {
 		return was
 	}
 	return ""

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// Reconcile brings the cluster into the state of a file. It returns what it has changed.
+// Reconcile gives the cluster the values of a file, and leaves all others. It returns what it has changed.
 // A file that contradicts the cluster is rejected and changes nothing. After another error it goes on
 // with the rest, and the error joins all of them. A withheld retention is such an error.
 func (r Registry) Reconcile(ctx context.Context, f File) (changed []string, rejected bool, err error) {
@@ -64,8 +64,8 @@ func (r Registry) compare(ctx context.Context, f, whole File, do func(what strin
 			do(fmt.Sprintf("alter policy %q", name), func() error { return r.AlterPolicy(ctx, name, values) })
 		}
 	}
-	if cluster := r.Client.Map().Cluster; f.Limits != nil && cluster != nil && !same(cluster.Overrides, f.Limits) {
-		do("set the limits for all tenants", func() error { return r.SetLimits(ctx, "", f.Limits, true) })
+	if cluster := r.Client.Map().Cluster; cluster != nil && differ(cluster.Overrides, f.Limits) {
+		do("set the limits for all tenants", func() error { return r.storeLimits(ctx, 0, f.Limits) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Tenants)) {
 		r.reconcileTenant(ctx, name, f.Tenants[name], do)
@@ -125,13 +125,13 @@ func (r Registry) reconcileTenant(ctx context.Context, name string, want Tenant,
 		return
 	}
 	if want.Policy != "" {
-		if p, err := r.Policy(want.Policy); err != nil || t.Placements[len(t.Placements)-1].Policy != p.ID {
+		if p, err := r.Policy(want.Policy); err != nil || lastPolicy(&t) != p.ID {
 			do(fmt.Sprintf("move tenant %q to policy %q", name, want.Policy), func() error { _, err := r.Move(ctx, name, want.Policy); return err })
 		}
 	}
 	r.reconcileRetention(ctx, name, t, want, do)
-	if want.Limits != nil && !same(t.Overrides, want.Limits) {
-		do(fmt.Sprintf("set the limits of tenant %q", name), func() error { return r.SetLimits(ctx, name, want.Limits, true) })
+	if differ(t.Overrides, want.Limits) { // without checkDeltas, since one line of a file must not hold up its others
+		do(fmt.Sprintf("set the limits of tenant %q", name), func() error { return r.storeLimits(ctx, t.ID, want.Limits) })
 	}
 }
 
@@ -141,15 +141,13 @@ func (r Registry) reconcileRetention(ctx context.Context, name string, t metasvc
 		general *time.Duration
 		filters *[]retention.Filter
 		changes []string
-		after   = t
+		after   = want.AppliedTo(t)
 	)
-	if d, err := config.ParseDuration(want.Retention); err == nil && d != t.Retention {
-		general, changes = &d, append(changes, want.Retention)
-		after.Retention = d
+	if after.Retention != t.Retention {
+		general, changes = &after.Retention, append(changes, want.Retention)
 	}
-	if list := storable(want.Filters); want.Filters != nil && !slices.Equal(list, t.RetentionFilters) {
-		filters, changes = &list, append(changes, fmt.Sprintf("the filters %v", list))
-		after.RetentionFilters = list
+	if !slices.Equal(after.RetentionFilters, t.RetentionFilters) {
+		filters, changes = &after.RetentionFilters, append(changes, fmt.Sprintf("the filters %v", after.RetentionFilters))
 	}
 	if len(changes) > 0 {
 		set := r.Client.SetRetention
@@ -160,7 +158,38 @@ func (r Registry) reconcileRetention(ctx context.Context, name string, t metasvc
 	}
 }
 
-// same reports whether two sorted lists have the same limits.
-func same(have []metasvc.Override, want []limits.Override) bool {
-	return slices.EqualFunc(have, want, func(a metasvc.Override, b limits.Override) bool { return limits.Override(a) == b })
+// AppliedTo returns a stored tenant with the retention and the filters of its entry in a file.
+func (t Tenant) AppliedTo(stored metasvc.Tenant) metasvc.Tenant {
+	if general, err := config.ParseDuration(t.Retention); err == nil {
+		stored.Retention = general
+	}
+	filters := slices.Clone(stored.RetentionFilters)
+	for _, f := range t.Filters {
+		if i := slices.IndexFunc(filters, func(other retention.Filter) bool { return other.Selector == f.Selector }); i >= 0 {
+			filters[i] = f.Filter
+		} else {
+			filters = append(filters, f.Filter)
+		}
+	}
+	stored.RetentionFilters = slices.DeleteFunc(filters, func(f retention.Filter) bool { return f.Keep == 0 })
+	return stored
+}
+
+// differ reports whether some limits of a file would change the stored ones.
+func differ(stored []metasvc.Override, want []limits.Override) bool {
+	values := make(map[string]string)
+	for _, o := range stored {
+		values[o.Name] = o.Value
+	}
+	return slices.ContainsFunc(want, func(o limits.Override) bool { return values[o.Name] != o.Value })
+}
+
+// storeLimits changes some limits of a tenant, or those for all tenants if it is 0.
+func (r Registry) storeLimits(ctx context.Context, tenant quorate.TenantID, changes []limits.Override) error {
+	list := make([]metasvc.Override, len(changes))
+	for i, c := range changes {
+		list[i] = metasvc.Override(c)
+	}
+	slices.SortFunc(list, func(a, b metasvc.Override) int { return strings.Compare(a.Name, b.Name) })
+	return r.Client.SetOverrides(ctx, tenant, list, false)
 }

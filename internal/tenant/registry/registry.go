@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/timetext"
@@ -72,25 +70,19 @@ func (r Registry) Move(ctx context.Context, name, policy string) (from int64, er
 }
 
 // SetLimits changes the limits of a tenant, or those for all tenants if the name is empty.
-// whole also removes the limits that changes does not name.
-func (r Registry) SetLimits(ctx context.Context, name string, changes []limits.Override, whole bool) error {
+func (r Registry) SetLimits(ctx context.Context, name string, changes []limits.Override) error {
 	var id quorate.TenantID
 	if name != "" {
 		t, err := r.Find(ctx, name)
 		if err != nil {
 			return err
 		}
-		if err := checkDeltas(t, changes); err != nil && !whole { // one line of a file must not hold up its others
+		if err := checkDeltas(t, changes); err != nil {
 			return err
 		}
 		id = t.ID
 	}
-	list := make([]metasvc.Override, len(changes))
-	for i, c := range changes {
-		list[i] = metasvc.Override(c)
-	}
-	slices.SortFunc(list, func(a, b metasvc.Override) int { return strings.Compare(a.Name, b.Name) })
-	return r.Client.SetOverrides(ctx, id, list, whole)
+	return r.storeLimits(ctx, id, changes)
 }
 
 // RetentionWarning says why a tenant's own retention has no effect, or returns "". Such a

@@ -52,16 +52,9 @@ func (r Registry) PendingFilters(f File) map[string]time.Duration {
 // KeepsMore reports whether a file that is not applied may keep series that the stored filters let expire.
 // No duration of a policy can express that, since purges also work within its retention.
 func (r Registry) KeepsMore(f File) bool {
-	f = r.Completed(f)
-	for name, stored := range r.tenantsOf(f) {
-		want, asked := f.Tenants[name], stored
-		if general, err := config.ParseDuration(want.Retention); err == nil {
-			asked.Retention = general
-		}
-		if want.Filters != nil {
-			asked.RetentionFilters = storable(want.Filters)
-		}
-		if stored.HasGrace() && stored.Deleted == 0 && r.MayKeepMore(stored, asked) {
+	for _, o := range r.owners(func(o owner) bool { return o.tenant != nil && o.tenant.HasGrace() }) {
+		_, entry := f.Of(o.tenant)
+		if r.MayKeepMore(*o.tenant, entry.AppliedTo(o.tenantWithout(r.gone(f, o)))) {
 			return true
 		}
 	}

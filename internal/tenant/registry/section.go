@@ -24,14 +24,6 @@ type parser struct {
 	errs []error
 	// ignored are the names of Mimir's limits that have no effect here.
 	ignored map[string]bool
-	// misread are the warnings about values that are hardly meant as they are read.
-	misread []string
-}
-
-func (p *parser) warn(at, warning string) {
-	if warning != "" && len(p.misread) < maxErrors {
-		p.misread = append(p.misread, at+": "+warning)
-	}
 }
 
 func (p *parser) fail(node *yaml.Node, at string, err error) {
@@ -41,7 +33,11 @@ func (p *parser) fail(node *yaml.Node, at string, err error) {
 	if at != "" {
 		at += ": "
 	}
-	p.errs = append(p.errs, fmt.Errorf("%s:%d: %s%w", p.name, node.Line, at, err))
+	line := node.Line
+	if within, ok := errors.AsType[*limits.LineError](err); ok {
+		line = within.Line
+	}
+	p.errs = append(p.errs, fmt.Errorf("%s:%d: %s%w", p.name, line, at, err))
 }
 
 // section returns the values of a section by their keys. An empty section is nil, but {} is not.
@@ -106,15 +102,14 @@ func (p *parser) retention(at string, node *yaml.Node) string {
 	return text
 }
 
-// limits reads a section of limits, except those that are foreign. An empty list is not nil,
-// because it removes all.
-func (p *parser) limits(at string, values map[string]yaml.Node, foreign func(name string) bool) []limits.Override {
+// limits reads a section of limits, except those that only Mimir and Cortex have. It is nil without the section.
+func (p *parser) limits(at string, values map[string]yaml.Node) []limits.Override {
 	if values == nil {
 		return nil
 	}
 	list := []limits.Override{}
 	for name, node := range sorted(values) {
-		if foreign(name) {
+		if limits.HasNoEffect(name) {
 			p.ignore(at, node, name)
 			continue
 		}
@@ -124,38 +119,18 @@ func (p *parser) limits(at string, values map[string]yaml.Node, foreign func(nam
 			p.fail(node, at, err)
 		case o.Value != "":
 			list = append(list, o)
-			p.warn(at, limits.Misreading(o, node))
 		}
 	}
 	return list
 }
 
-// validEntries returns a limit that is a list without its invalid entries, and warns of those. If
-// nothing valid is left, it returns null: an empty list would override the limit of all tenants.
-func (p *parser) validEntries(at, name string, list *yaml.Node) yaml.Node {
-	isValid := func(value *yaml.Node, which string) bool {
-		_, err := limits.Encode(name, value)
-		if err != nil {
-			p.warn(at, fmt.Sprintf("the %s on line %d is ignored: %v", which, value.Line, err))
-		}
-		return err == nil
-	}
-	valid := *yamlfile.Resolve(list)
-	if valid.Kind == yaml.SequenceNode {
-		valid.Content = slices.DeleteFunc(slices.Clone(valid.Content), func(entry *yaml.Node) bool {
-			return !isValid(&yaml.Node{Kind: yaml.SequenceNode, Line: entry.Line, Content: []*yaml.Node{entry}}, "entry")
-		})
-	}
-	lostAll := len(valid.Content) == 0 && len(yamlfile.Resolve(list).Content) > 0
-	if lostAll || !isValid(&valid, "list") {
-		return yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
-	}
-	return valid
-}
-
 // ignore notes a limit without effect. It refuses a section with limits, which is rather a tenant
 // that is indented too far.
 func (p *parser) ignore(at string, node *yaml.Node, name string) {
+	if name == "metric_relabeling_enabled" && !p.boolean(at+"."+name, node) { // Mimir would then drop nothing
+		p.fail(node, at+"."+name, errors.New("relabelling cannot be turned off; remove this line and the rules"))
+		return
+	}
 	below, _ := yamlfile.Entries(node) // other values have none
 	for _, inner := range below {
 		if inner.Name == limits.Retention || slices.Contains(limits.Names(), inner.Name) {

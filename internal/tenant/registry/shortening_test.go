@@ -37,7 +37,9 @@ func TestAShorteningCountsTheStoredDaysThatExpire(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("tenants: {a: {retention: 2d}}"), 0o600))
 	var log strings.Builder
 	f := Follower{Registry: r, Path: func() string { return path }, Now: func() time.Time { return now }, Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	_, err := f.pass(t.Context())
-	require.NoError(t, err)
+	for range readingsToApply {
+		_, err := f.pass(t.Context())
+		require.NoError(t, err)
+	}
 	require.Contains(t, log.String(), "from 30d to 2d deletes the samples of up to 3 stored days")
 }

@@ -30,7 +30,6 @@ config: {}
 env: []                 # as in a container
 # The tenants file, with limits, policies and tenants (docs/tenants.md).
 # It also has retention filters (docs/retention.md). Without multi-tenancy, the tenant is anonymous:
-#   complete: true      # recommended: helm rollback then removes what the earlier values lack
 #   tenants: {anonymous: {retention: 2w, retention_filters: ['{__name__=~"slo:.*"}:2y']}}
 tenantsFile: {}
 

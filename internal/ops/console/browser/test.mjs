@@ -537,6 +537,9 @@ test('a limit that the server refuses stays to be corrected', async () => {
   await page.keyboard.press('Enter');
   assert.match(await page.getByRole('alert').innerText(), /request_rate: "fast" is not a number/);
   assert.equal(await page.getByRole('textbox', { name: 'Another limit' }).inputValue(), 'request_rate=fast');
+  await page.getByRole('textbox', { name: 'Another limit' }).fill('request_rate=100.000');
+  await page.keyboard.press('Enter');
+  await page.getByRole('alert').getByText('100.000 is ambiguous').waitFor();
   await close(page);
 });
 

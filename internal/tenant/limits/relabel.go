@@ -1,0 +1,87 @@
+package limits
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/relabel"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/yamlfile"
+)
+
+// relabelLimit is the name of the limit for Limits.Relabel.
+const relabelLimit = "metric_relabel_configs"
+
+// checkRules rejects unknown keys, as Prometheus does. With regexp for regex, a rule drops every series.
+func checkRules(rules *yaml.Node) error {
+	for i, rule := range rules.Content {
+		if rules.Kind != yaml.SequenceNode || yamlfile.Resolve(rule).Kind != yaml.MappingNode {
+			continue // set rejects other shapes
+		}
+		if err := checkRule(rule); err != nil {
+			return fmt.Errorf("rule %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+func checkRule(rule *yaml.Node) error {
+	if err := checkKeys(rule, ruleKeys()); err != nil {
+		return err
+	}
+	entries, _ := yamlfile.Entries(rule) // checkKeys has read them
+	for _, e := range entries {
+		if e.Name == "source_labels" {
+			return checkNames(e.Value)
+		}
+	}
+	return nil
+}
+
+func ruleKeys() (keys []string) {
+	for field := range reflect.TypeFor[relabel.Config]().Fields() {
+		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); key != "-" {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// unsoundRules returns the errors of the recorded rules that have an unknown key and drop series or labels,
+// by their indexes. 0.6.0 has recorded such rules, and they must not be applied. Those that set a label
+// still are, because a later rule may keep series by it.
+func unsoundRules(recorded string) map[int]error {
+	var nodes []yaml.Node
+	_ = yaml.Unmarshal([]byte(recorded), &nodes) // it was checked before it was recorded
+	dropping := []relabel.Action{relabel.Drop, relabel.Keep, relabel.DropEqual, relabel.KeepEqual, relabel.LabelDrop, relabel.LabelKeep}
+	unsound := make(map[int]error)
+	for i := range nodes {
+		var rule relabel.Config
+		err := checkKeys(&nodes[i], ruleKeys())
+		if err != nil && nodes[i].Decode(&rule) == nil && slices.Contains(dropping, rule.Action) {
+			unsound[i] = err
+		}
+	}
+	return unsound
+}
+
+// withoutUnsound returns the rules of a recorded value that may be applied.
+func withoutUnsound(rules []*relabel.Config, recorded string) []*relabel.Config {
+	for _, i := range slices.Backward(slices.Sorted(maps.Keys(unsoundRules(recorded)))) {
+		rules = slices.Delete(rules, i, i+1)
+	}
+	return rules
+}
+
+// unsoundWarnings names the rules of a recorded value that are not applied.
+func unsoundWarnings(recorded string) (warnings []string) {
+	unsound := unsoundRules(recorded)
+	for _, i := range slices.Sorted(maps.Keys(unsound)) {
+		warnings = append(warnings, fmt.Sprintf("rule %d is not applied: %v", i+1, unsound[i]))
+	}
+	return warnings
+}
