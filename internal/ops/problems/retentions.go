@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/internal/base/shelltext"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
-	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 const (
@@ -78,10 +77,10 @@ func rulesCutShort(t Tenant, rules []retentionreport.Reader) Problem {
 	return p
 }
 
-func unmatchedFilters(t Tenant, filters []retention.Filter) Problem {
+func unmatchedFilters(t Tenant, filters []string) Problem {
 	var texts []string
 	for _, filter := range filters {
-		texts = append(texts, fmt.Sprintf("the filter %v keeps nothing", filter))
+		texts = append(texts, fmt.Sprintf("the filter %s keeps nothing", filter))
 	}
 	return Problem{
 		ID: fmt.Sprintf("%s%d", unmatchedPrefix, t.ID), Level: Attention, Tenant: t.Name, TenantID: t.ID,

@@ -2,12 +2,10 @@ package problems
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate/internal/ops/retentionreport"
-	"github.com/quorate/quorate/internal/tenant/retention"
 )
 
 func TestTenantsReadNeitherCommandsNorClientsInTheProblemsOfRetentions(t *testing.T) {
@@ -28,7 +26,7 @@ func TestTenantsReadNeitherCommandsNorClientsInTheProblemsOfRetentions(t *testin
 }
 
 func TestALongFilterThatMatchesNothingIsAProblem(t *testing.T) {
-	misspelt := []retention.Filter{{Selector: `{site="habour"}`, Keep: 24 * time.Hour}}
+	misspelt := []string{`{site="habour"}:1d`}
 	f := finder{Picture: Picture{Retentions: []retentionreport.Finding{{ID: 1, Name: "acme", Unmatched: misspelt}}}}
 	f.retentionEffects()
 	require.Len(t, f.list, 1)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
-	"github.com/quorate/quorate/internal/tenant/retention"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -36,7 +35,7 @@ type Finding struct {
 	Unconfirmed *Unconfirmed
 	CutRules    []Reader
 	// Unmatched is the result of Reporter.Unmatched.
-	Unmatched []retention.Filter
+	Unmatched []string
 }
 
 // Monitor keeps the findings about all tenants current. It counts a tenant when its retention or its

@@ -123,7 +123,7 @@ func (r Reporter) IdleFilters(ctx context.Context, t metasvc.Tenant) ([]string, 
 
 // Unmatched returns the filters that are to keep series longer than the others, and match none. A tenant without
 // any series has none.
-func (r Reporter) Unmatched(ctx context.Context, t metasvc.Tenant) (unmatched []retention.Filter, _ error) {
+func (r Reporter) Unmatched(ctx context.Context, t metasvc.Tenant) (unmatched []string, _ error) {
 	c := &count{Reporter: r, tenant: t}
 	for _, f := range longFilters(r.Map(), t) {
 		matchers, err := c.selectors.Matchers(f.Selector)
@@ -135,7 +135,7 @@ func (r Reporter) Unmatched(ctx context.Context, t metasvc.Tenant) (unmatched []
 			return nil, err
 		}
 		if !found {
-			unmatched = append(unmatched, f)
+			unmatched = append(unmatched, f.String())
 		}
 	}
 	if len(unmatched) == 0 {
