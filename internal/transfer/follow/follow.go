@@ -164,7 +164,7 @@ func (r *run) watch(ctx context.Context) {
 func (r *run) plan(ctx context.Context, tenant *metasvc.Tenant, m *metasvc.Map) error {
 	r.mu.Lock()
 	gone, due := r.sort(tenant, m)
-	r.update(tenant, m)
+	r.update(ctx, tenant, m)
 	r.start(ctx, due)
 	lost := slices.DeleteFunc(gone, func(set quorate.ReplicaSetID) bool { return r.isMerged(set, m) })
 	r.mu.Unlock()

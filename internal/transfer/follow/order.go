@@ -43,6 +43,9 @@ func (p *progress) wake() {
 	}
 }
 
+// endFailure ends a failure of the set's reads.
+func (p *progress) endFailure() { p.unreadable, p.recovered = false, time.Now() }
+
 // hasFailed reports whether the set has failed for longer than patience. The end of a sealed set's log does not matter.
 func (p *progress) hasFailed() bool { return p.unreadable || p.end.silent && !p.sealed }
 
@@ -71,16 +74,28 @@ func timesOf(tenant *metasvc.Tenant, bucket *metasvc.Bucket) quorate.TimeRange {
 
 // update takes what a map says of the sets that have begun, and forgets those that need no more
 // reading. The caller holds mu.
-func (r *run) update(tenant *metasvc.Tenant, m *metasvc.Map) {
+func (r *run) update(ctx context.Context, tenant *metasvc.Tenant, m *metasvc.Map) {
 	for id, p := range r.begun {
 		_, unread := r.position.index(id)
 		switch set := m.Set(id); {
 		case !unread, set == nil && r.readers[id] == nil:
 			delete(r.begun, id)
 		case set != nil && m.BucketOf(set) != nil:
-			p.times, p.sealed = timesOf(tenant, m.BucketOf(set)), set.State == metasvc.ReplicaSetSealed
+			p.times = timesOf(tenant, m.BucketOf(set))
+			r.noteSealed(ctx, p, set.State == metasvc.ReplicaSetSealed)
 		}
 		p.wake()
+	}
+}
+
+// noteSealed takes the state of a set. Nobody asks for the log's end of a sealed set, so the asking
+// resumes here when a recovery opens it. Its reader may be blocked, and notice neither change. The
+// caller holds mu.
+func (r *run) noteSealed(ctx context.Context, p *progress, sealed bool) {
+	reopened := p.sealed && !sealed
+	p.sealed = sealed
+	if reopened {
+		r.wantEnd(ctx, p, p.end.wanted)
 	}
 }
 
@@ -98,7 +113,7 @@ func (r *run) start(ctx context.Context, due []*reader) {
 		switch begun := r.begun[next.set.ID]; {
 		case begun != nil: // later buckets may wait for it, so it goes on at once
 			next.progress = begun
-			r.resume(ctx, begun)
+			begun.endFailure() // a seal or a recovery has ended its last reader, with a failed read
 		case next.progress.times.Start > behind:
 			continue
 		default:
@@ -108,13 +123,6 @@ func (r *run) start(ctx context.Context, due []*reader) {
 		r.readers[next.set.ID] = next
 		r.background.Go(func() { r.finish(next, next.read(ctx)) })
 	}
-}
-
-// resume prepares a set for its next reader. A seal or a recovery has ended the last one, with a
-// failed read. The caller holds mu.
-func (r *run) resume(ctx context.Context, p *progress) {
-	p.unreadable, p.recovered = false, time.Now()
-	r.wantEnd(ctx, p, p.end.wanted) // nobody has asked while the set was sealed
 }
 
 // noteFailure notes that the reads of a set have failed since a time.
@@ -133,7 +141,7 @@ func (r *run) noteFailure(p *progress, since time.Time, err error) {
 func (r *run) noteRecovery(p *progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p.unreadable, p.recovered = false, time.Now()
+	p.endFailure()
 }
 
 // warnOnce is called before a set is marked as failed. The caller holds mu.

@@ -308,6 +308,19 @@ func TestASealedSetThatARecoveryOpensHoldsNothingBack(t *testing.T) {
 	})
 }
 
+func TestASetThatIsSealedAndReopenedBehindItsReaderHoldsNothingBack(t *testing.T) {
+	followIdleDays(t, func(d *days) {
+		d.change(func() { d.down = true })
+		d.write(time.Second, 199) // the subscriber blocks the reader, which never sees the seal
+		d.seal(1)
+		pass(3 * time.Second)
+		d.write(3*time.Second, 200)
+		d.seal(0)
+		d.change(func() { d.failing[1], d.down = false, false })
+		d.expect(t, 5*time.Second, 199, 200)
+	})
+}
+
 func TestEachLongFailureOfASetIsLoggedOnce(t *testing.T) {
 	// While the subscriber is down, the reader is blocked, and only the questions for the log's end fail.
 	for _, down := range []bool{false, true} {
