@@ -33,7 +33,7 @@ func InfluxV2(config Config) http.Handler {
 type influx struct {
 	*stream
 
-	database  []byte
+	context   influxContext
 	precision time.Duration // of timestamps; 0 means that their magnitude tells
 
 	fields []field // of the current line
@@ -49,14 +49,11 @@ type field struct {
 // fieldBytes is the memory for fields that a line needs for each of its bytes.
 const fieldBytes = 8
 
-// databaseLabel is the label that has the name of the database, unless there is such a tag.
-const databaseLabel = "db"
+// nameTagLabel has the tag __name__ of a point whose measurement has another name.
+const nameTagLabel = "influx_name"
 
 func beginInflux(s *stream, query url.Values) (func(), error) {
-	t := &influx{stream: s, database: []byte(query.Get("db"))}
-	if len(t.database) == 0 {
-		t.database = []byte(query.Get("bucket"))
-	}
+	t := &influx{stream: s, context: influxContextOf(s.request, query)}
 	switch given := query.Get("precision"); given {
 	case "":
 	case "ns", "n":
@@ -81,7 +78,7 @@ func (t *influx) translate() {
 	t.joinLines(openString)
 	for line, more := t.next(); more; line, more = t.next() {
 		line = bytes.Trim(line, " \t\r")
-		if len(line) == 0 || line[0] == '#' {
+		if len(line) == 0 || t.context.take(line) {
 			continue
 		}
 		if !t.reserve(fieldBytes * len(line)) {
@@ -105,11 +102,11 @@ func (t *influx) point(line []byte) error {
 		end = len(series)
 	}
 	measurement := t.unescape(series[:end], ", ")
-	if err := t.tags(series[end:]); err != nil {
+	named, err := t.tags(series[end:], measurement)
+	if err != nil {
 		return err
 	}
-	rest, err := t.readFields(rest)
-	if err != nil {
+	if rest, err = t.readFields(rest); err != nil {
 		return err
 	}
 	at := t.arrived
@@ -125,14 +122,19 @@ func (t *influx) point(line []byte) error {
 	prefix := len(t.name)
 	for _, f := range t.fields {
 		t.name = append(t.name[:prefix], f.key...)
+		if named && string(f.key) == "value" {
+			t.add(measurement, sample{at, f.value})
+			continue
+		}
 		t.add(t.name, sample{at, f.value})
 	}
 	return nil
 }
 
-// tags makes labels of ",key=value,key=value".
-func (t *influx) tags(text []byte) error {
-	named := false
+// tags makes labels of ",key=value,key=value". named reports that a tag __name__ repeats the
+// measurement. InfluxDB stores a series of Prometheus in that way, with the field "value".
+func (t *influx) tags(text, measurement []byte) (named bool, _ error) {
+	hasDatabase := false
 	for len(text) > 0 {
 		text = text[1:]
 		end := indexUnescaped(text, ',')
@@ -143,22 +145,25 @@ func (t *influx) tags(text []byte) error {
 		text = text[end:]
 		equal := indexUnescaped(tag, '=')
 		if equal <= 0 {
-			return fmt.Errorf("tag %q is not key=value", tag)
+			return false, fmt.Errorf("tag %q is not key=value", tag)
 		}
 		if swallows(tag[equal+1:]) {
-			return fmt.Errorf(`tag %q: a backslash escapes the comma or space after it, so a value cannot end with one; an "=" in a value is \=`, shorten(tag))
+			return false, fmt.Errorf(`tag %q: a backslash escapes the comma or space after it, so a value cannot end with one; an "=" in a value is \=`, shorten(tag))
 		}
 		if err := t.labels.room(); err != nil {
-			return err
+			return false, err
 		}
-		key := t.unescape(tag[:equal], ",= ")
-		named = named || string(key) == databaseLabel
-		t.labels.add(key, t.unescape(tag[equal+1:], ",= "))
+		switch key, value := t.unescape(tag[:equal], ",= "), t.unescape(tag[equal+1:], ",= "); {
+		case string(key) != metricName:
+			hasDatabase = hasDatabase || string(key) == databaseLabel
+			t.labels.add(key, value)
+		case len(value) > 0 && bytes.Equal(value, measurement):
+			named = true
+		default:
+			t.labels.add(t.labels.copy(nameTagLabel), value)
+		}
 	}
-	if !named {
-		t.labels.add(t.labels.copy(databaseLabel), t.database)
-	}
-	return nil
+	return named, t.context.label(&t.labels, hasDatabase)
 }
 
 // swallows reports whether a tag's value has taken in the next tag or a field, as in

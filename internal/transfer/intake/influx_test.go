@@ -25,6 +25,7 @@ func TestInfluxLines(t *testing.T) {
 		"the time of arrival":           {"/write", "m v=1\nm v=2 \n", []string{`m_v{} 1`, `m_v{} 2`}, ""},
 		"the database as label":         {"/write?db=telegraf&rp=x", "m v=1\nm,db=own v=2", []string{`m_v{db="telegraf"} 1`, `m_v{db="own"} 2`}, ""},
 		"the bucket as label":           {"/api/v2/write?org=o&bucket=b", "m v=1", []string{`m_v{db="b"} 1`}, ""},
+		"a tag like a dump's label":     {"/write", "# CONTEXT-DATABASE:a\nm,influx_rp=x v=1", nil, `line 2: tag \"influx_rp\" has the name of a label`},
 		"extra labels":                  {"/write?extra_label=host=x", "m,host=a,A=1 v=1", []string{`m_v{A="1",host="x"} 1`}, ""},
 		"times in seconds":              {"/write?precision=s", "m v=1 1700000000", []string{`m_v{} 1@1700000000000`}, ""},
 		"times in minutes":              {"/write?precision=m", "m v=1 28333333", []string{`m_v{} 1@1699999980000`}, ""},
@@ -66,6 +67,38 @@ func TestInfluxLines(t *testing.T) {
 				t.Errorf("stored are %q, want %q", e.samples, tc.want)
 			}
 		})
+	}
+}
+
+func TestTheDatabasesOfADumpStayApart(t *testing.T) {
+	const dump = "# INFLUXDB EXPORT: 1677-09-21T00:12:43Z - 2262-04-11T23:47:16Z\n" +
+		"# DDL\nCREATE DATABASE water WITH NAME autogen\nCREATE RETENTION POLICY \"a year\" ON water DURATION 52w REPLICATION 1\n# DML\n" +
+		"# CONTEXT-DATABASE:water\n# CONTEXT-RETENTION-POLICY:autogen\n# writing tsm data\nm v=1\nm,db=own v=2\n" +
+		"# CONTEXT-DATABASE:water\r\n# CONTEXT-RETENTION-POLICY:a year\r\nm v=3\n" +
+		"# CONTEXT-DATABASE: oil:2\n# CONTEXT-RETENTION-POLICY: autogen\nm v=4\nm,db=own v=5\nCREATE v=6\n"
+	apart := []string{
+		`m_v{db="water"} 1`, `m_v{db="own",influx_db="water"} 2`, `m_v{db="water",influx_rp="a year"} 3`,
+		`m_v{db="oil:2"} 4`, `m_v{db="own",influx_db="oil:2"} 5`, `CREATE_v{db="oil:2"} 6`,
+	}
+	for name, tc := range map[string]struct {
+		target, agent, body string
+		want                []string
+	}{
+		"a dump":                   {"/write", "curl", dump, apart},
+		"whatever the request has": {"/write?db=all&rp=x", "curl", dump, apart},
+		"a part of influx -import": {"/write?db=water&rp=year", "influxDB importer/1.8.10", "m v=1\nm,db=own v=2", []string{
+			`m_v{db="water",influx_rp="year"} 1`, `m_v{db="own",influx_db="water",influx_rp="year"} 2`,
+		}},
+		"a live sender": {"/write?db=water&rp=year", "Telegraf", "m v=1\nm,db=own,influx_rp=x v=2", []string{`m_v{db="water"} 1`, `m_v{db="own",influx_rp="x"} 2`}},
+		"series of Prometheus": {"/write", "curl", "up,__name__=up,job=a value=1,max=2\nhourly,__name__=up,job=a value=3", []string{
+			`up{job="a"} 1`, `up_max{job="a"} 2`, `hourly_value{influx_name="up",job="a"} 3`,
+		}},
+	} {
+		e := new(endpoint)
+		status, text := post(t, intake.Influx(configFor(t, e)), tc.target, strings.NewReader(tc.body), "User-Agent", tc.agent)
+		if status != http.StatusNoContent || !slices.Equal(e.samples, tc.want) {
+			t.Errorf("%s: %d %s, stored are %q, want %q", name, status, text, e.samples, tc.want)
+		}
 	}
 }
 

@@ -1,0 +1,82 @@
+package intake
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// The labels that say where InfluxDB keeps a point.
+const (
+	// databaseLabel has the name of the database, unless the point has such a tag.
+	databaseLabel = "db"
+	// dumpDatabaseLabel has it then, for a point of a dump.
+	dumpDatabaseLabel = "influx_db"
+	// policyLabel has the retention policy of a point of a dump, unless that is defaultPolicy.
+	policyLabel   = "influx_rp"
+	defaultPolicy = "autogen"
+)
+
+// influxContext is the database of the next points. A live sender names one for each request. A
+// dump of `influx_inspect export` has all databases and retention policies of a server, and the same
+// series may be in several of them.
+type influxContext struct {
+	database, policy []byte
+	dump             bool
+	// definitions means that the lines are the statements with which a dump begins.
+	definitions bool
+}
+
+// influxContextOf returns the context that a request names. `influx -import` sends a dump in many
+// requests, with the context as parameters (package importer/v8 of InfluxDB 1).
+func influxContextOf(r *http.Request, query url.Values) influxContext {
+	return influxContext{
+		database: []byte(cmp.Or(query.Get("db"), query.Get("bucket"))),
+		policy:   []byte(query.Get("rp")),
+		dump:     strings.HasPrefix(r.UserAgent(), "influxDB importer/"),
+	}
+}
+
+// take reports whether a line is a comment or a statement of a dump, and follows it.
+func (c *influxContext) take(line []byte) bool {
+	if line[0] != '#' {
+		return c.definitions && bytes.HasPrefix(line, []byte("CREATE "))
+	}
+	key, value, _ := bytes.Cut(line, []byte{':'})
+	switch string(key) {
+	case "# DDL":
+		c.definitions = true
+	case "# DML":
+		c.definitions = false
+	case "# CONTEXT-DATABASE":
+		c.database, c.dump = append(c.database[:0], bytes.TrimSpace(value)...), true
+	case "# CONTEXT-RETENTION-POLICY":
+		c.policy, c.dump = append(c.policy[:0], bytes.TrimSpace(value)...), true
+	}
+	return true
+}
+
+// label adds the labels of the context to the tags of a point.
+func (c *influxContext) label(tags *labelSet, hasDatabaseTag bool) error {
+	if !hasDatabaseTag {
+		tags.add(tags.copy(databaseLabel), c.database)
+	}
+	if !c.dump {
+		return nil
+	}
+	for _, l := range tags.labels {
+		if string(l.name) == dumpDatabaseLabel || string(l.name) == policyLabel {
+			return fmt.Errorf("tag %q has the name of a label that keeps the databases of a dump apart; rename it", l.name)
+		}
+	}
+	if hasDatabaseTag {
+		tags.add(tags.copy(dumpDatabaseLabel), c.database)
+	}
+	if string(c.policy) != defaultPolicy {
+		tags.add(tags.copy(policyLabel), c.policy)
+	}
+	return nil
+}
