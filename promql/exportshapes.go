@@ -2,6 +2,8 @@ package promql
 
 import (
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -79,11 +81,14 @@ func (c *csvRows) timeFormat(name string) appendCell {
 	}
 }
 
+// exampleColumns is a parameter format of /export/csv.
+const exampleColumns = "__name__,job,__value__,__timestamp__:unix_ms"
+
 // csvRowsOf returns the shape of /export/csv.
 func csvRowsOf(r *http.Request) (exportShape, error) {
 	format := r.Form.Get("format")
 	if format == "" {
-		return nil, quorate.Errorf(quorate.Invalid, "no format parameter provided: it lists the columns, such as __name__,job,__value__,__timestamp__:unix_ms")
+		return nil, quorate.Errorf(quorate.Invalid, "no format parameter provided: it lists the columns, such as %s", exampleColumns)
 	}
 	rows := new(csvRows)
 	for name := range strings.SplitSeq(format, ",") {
@@ -101,10 +106,26 @@ func csvRowsOf(r *http.Request) (exportShape, error) {
 			if c.append = rows.timeFormat(layout); c.append == nil {
 				return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: the time format %q is not one of unix_s, unix_ms, unix_ns, rfc3339 and custom:LAYOUT", "format", layout)
 			}
+		case isNoLabel(name):
+			return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q is no label, __value__ or __timestamp__; name the columns in their order, as in %s", "format", name, exampleColumns)
 		}
 		rows.columns = append(rows.columns, c)
 	}
+	if !slices.ContainsFunc(rows.columns, func(c csvColumn) bool { return c.append != nil }) {
+		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q has no column __value__ or __timestamp__, so the rows would have no samples; name the columns as in %s", "format", format, exampleColumns)
+	}
 	return rows, nil
+}
+
+// isNoLabel reports whether a column would be empty by mistake: it has the form NUMBER:KIND of an
+// import, or is a misspelt __value__ or __timestamp__.
+func isNoLabel(name string) bool {
+	number, _, found := strings.Cut(name, ":")
+	if _, err := strconv.Atoi(number); found && err == nil {
+		return true
+	}
+	name = strings.ToLower(strings.TrimSpace(name))
+	return strings.HasPrefix(name, "__val") || strings.HasPrefix(name, "__time")
 }
 
 func (*csvRows) contentType() string { return "text/csv; charset=utf-8" }

@@ -2,47 +2,67 @@ package sampletext
 
 import "strings"
 
-// startsFormula has the characters with which a cell begins that a spreadsheet evaluates.
-const startsFormula = "=+-@\t\r"
+const (
+	// startsFormula has the characters with which a cell begins that a spreadsheet evaluates.
+	startsFormula = signs + "\t\r"
+	signs         = "=+-@"
+	// startsCell has the characters after which a spreadsheet may begin a cell. One that expects
+	// semicolons or tabs heeds a quote only after these, and not after a comma.
+	startsCell = ";\t\r\n"
+)
 
-// guarded reports whether a text begins with a character of startsFormula, after any number
-// of apostrophes.
-func guarded(text string) bool {
-	text = strings.TrimLeft(text, "'")
-	return text != "" && strings.IndexByte(startsFormula, text[0]) >= 0
+// guarded reports whether a text begins with one of some characters, after any number of
+// apostrophes and quotes.
+func guarded(text, characters string) bool {
+	text = strings.TrimLeft(text, `'"`)
+	return text != "" && strings.IndexByte(characters, text[0]) >= 0
 }
 
-// AppendCell appends a text as a CSV cell, in quotes where RFC 4180 wants them, and around
-// spaces at its ends, which readers remove otherwise. A text that a spreadsheet would evaluate
-// gets an apostrophe before it, and so does one that looks as if it had got one. ParseCell
-// removes it.
+// cutCell cuts a text after the first character of startsCell.
+func cutCell(text string) (first, rest string) {
+	if end := strings.IndexAny(text, startsCell); end >= 0 {
+		return text[:end+1], text[end+1:]
+	}
+	return text, ""
+}
+
+// AppendCell appends a text as a CSV cell. It is in quotes where RFC 4180 wants them, if it has a
+// semicolon or a tab, and if it has spaces at its ends, which readers remove otherwise.
+//
+// A formula gets an apostrophe before it, at the start of the text and wherever a spreadsheet with
+// another separator would begin a cell. So does a text that looks as if it had got one. ParseCell
+// removes them.
 func AppendCell(to []byte, text string) []byte {
-	quoted := strings.ContainsAny(text, "\",\r\n") || strings.TrimSpace(text) != text
+	quoted := strings.ContainsAny(text, `",`+startsCell) || strings.TrimSpace(text) != text
 	if quoted {
 		to = append(to, '"')
 	}
-	if guarded(text) {
-		to = append(to, '\'')
-	}
-	if !quoted {
-		return append(to, text...)
-	}
-	for {
-		before, after, more := strings.Cut(text, `"`)
-		to = append(to, before...)
-		if !more {
-			return append(to, '"')
+	for formula := startsFormula; text != ""; formula = signs {
+		var part string
+		if part, text = cutCell(text); guarded(part, formula) {
+			to = append(to, '\'')
 		}
-		to, text = append(to, `""`...), after
+		to = append(to, strings.ReplaceAll(part, `"`, `""`)...)
 	}
+	if quoted {
+		to = append(to, '"')
+	}
+	return to
 }
 
-// ParseCell returns the text of a CSV cell that was written by AppendCell, without its
-// quotes. Cells of others stay as they are, unless they begin with an apostrophe before a
-// formula, where a spreadsheet does not show it either.
+// ParseCell returns the text of a CSV cell that was written by AppendCell, without its quotes.
+// Cells of other programs stay as they are, except for an apostrophe in such a place.
 func ParseCell(cell string) string {
-	if cell != "" && cell[0] == '\'' && guarded(cell) {
-		return cell[1:]
+	if !strings.Contains(cell, "'") {
+		return cell
 	}
-	return cell
+	var text strings.Builder
+	for formula := startsFormula; cell != ""; formula = signs {
+		var part string
+		if part, cell = cutCell(cell); guarded(part, formula) {
+			part = strings.TrimPrefix(part, "'")
+		}
+		text.WriteString(part)
+	}
+	return text.String()
 }

@@ -57,6 +57,7 @@ func TestNoCellBeginsAFormula(t *testing.T) {
 	for text, cell := range map[string]string{
 		"plain": "plain", "": "", "a=b": "a=b", "'quoted'": "'quoted'", "'": "'",
 		"=1+1": "'=1+1", "+1": "'+1", "-1": "'-1", "@SUM(1)": "'@SUM(1)", "\tx": "\"'\tx\"", "a ": `"a "`,
+		";=1+1;": `";'=1+1;"`, "a\t@b\n-c": "\"a\t'@b\n'-c\"", `;"=1`: `";'""=1"`, ";'=1": `";''=1"`, "a;b": `"a;b"`,
 		"'=1": "''=1", "''=1": "'''=1",
 		"a,b": `"a,b"`, `say "hi"`: `"say ""hi"""`, "=1,2": `"'=1,2"`, "\r": "\"'\r\"", "a\nb": "\"a\nb\"",
 	} {
@@ -70,7 +71,7 @@ func TestNoCellBeginsAFormula(t *testing.T) {
 }
 
 func FuzzCell(f *testing.F) {
-	for _, text := range []string{"", "=1", "''=1", `a"b,c`, "\r\n", "'"} {
+	for _, text := range []string{"", "=1", "''=1", `a"b,c`, "\r\n", "'", ";=1+1;", "a\t\"=1", "\t\t'=", "a\n@b"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -84,6 +85,11 @@ func FuzzCell(f *testing.F) {
 		}
 		if first := strings.TrimPrefix(cell, `"`); first != "" && strings.Contains(startsFormula, first[:1]) {
 			t.Errorf("%q is %q, which begins a formula", text, cell)
+		}
+		for _, part := range strings.FieldsFunc("x,"+cell, func(r rune) bool { return strings.ContainsRune(startsCell, r) }) {
+			if strings.IndexAny(strings.TrimLeft(part, `"`), signs) == 0 {
+				t.Errorf("%q is %q, which has a formula between semicolons or tabs", text, cell)
+			}
 		}
 		if got := ParseCell(read[1]); got != text {
 			t.Errorf("%q is %q, which is read as %q", text, cell, got)
