@@ -67,6 +67,15 @@ func BenchmarkCSV(b *testing.B) {
 	benchmark(b, intake.CSV, "/?format=1:time:unix_ms,2:label:instance,3:label:room,4:metric:celsius", text.Bytes())
 }
 
+// BenchmarkCSVWithoutQuotes is BenchmarkCSV for rows that need no quotes.
+func BenchmarkCSVWithoutQuotes(b *testing.B) {
+	var text bytes.Buffer
+	for i := range 20_000 {
+		fmt.Fprintf(&text, "%d,node-%d,ab,%d.5\n", 1700000000000+i, i%100, i)
+	}
+	benchmark(b, intake.CSV, "/?format=1:time:unix_ms,2:label:instance,3:label:room,4:metric:celsius", text.Bytes())
+}
+
 func benchmark(b *testing.B, format func(intake.Config) http.Handler, target string, body []byte) {
 	b.Helper()
 	h := format(intake.Config{Write: swallower{}, Stopping: b.Context(), Now: time.Now})

@@ -7,14 +7,21 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/quorate/quorate/internal/transfer/sampletext"
+	"github.com/quorate/quorate"
+)
+
+// The start of a file is held back until it has shown how to read the file. It ends after
+// heldLines lines or heldBytes bytes, or when a stream must store what has arrived.
+const (
+	heldLines = 1000
+	heldBytes = 64 << 10
 )
 
 // CSV returns the endpoint for CSV files. The parameter format says what their columns have.
@@ -25,168 +32,12 @@ func CSV(config Config) http.Handler {
 			return nil, err
 		}
 		numbers, err := parseDecimal(query.Get("decimal"))
-		t := &csvRows{stream: s, format: format, numbers: numbers, comma: ',', charset: charsetOf(s.request)}
+		table := csvTable{format: format, numbers: numbers, charset: charsetOf(s.request)}
+		t := &csvFile{stream: s, table: table, splitter: newCSVSplitter(), separators: usualSeparators}
 		return t.translate, err
 	})
 	h.old = true
 	return h
-}
-
-// csvRows translates the rows of a CSV file.
-type csvRows struct {
-	*stream
-
-	format  *csvFormat
-	numbers csvNumbers
-	comma   byte // what is between cells
-	width   csvWidth
-	// charset is that of the labels. It is nil for UTF-8.
-	charset encoding.Encoding
-	// doubtedFirst is the line of a first row that may have a number with a comma in two cells, or 0.
-	doubtedFirst int
-
-	// Of the current row:
-	cells   csvCells
-	name    []byte // replaces those of the samples, unless it is empty
-	at      int64
-	samples []csvSample
-}
-
-// csvWidth has the counts of cells, as in csvCells, of the header or else of the first good row.
-type csvWidth struct {
-	count, filled int
-	header        bool
-}
-
-// csvSample is a value with the name of its metric.
-type csvSample struct {
-	name  []byte
-	value float64
-}
-
-// translate adds the samples of all rows.
-func (t *csvRows) translate() {
-	t.joinLines(func(line []byte, within bool) bool { return openCell(line, within, t.comma) })
-	head := &csvHead{csvRows: t, separators: []byte{'\t', ';', ','}}
-	for line, more := t.next(); more; line, more = t.next() {
-		line = bytes.TrimSuffix(line, []byte{'\r'})
-		if len(bytes.TrimSpace(line)) == 0 {
-			continue
-		}
-		if head != nil {
-			if line = head.take(line); line == nil {
-				continue
-			}
-			head = nil
-		}
-		if err := t.cells.split(line, t.comma, t.format.kept()); err != nil {
-			t.refuse(misquoted{err})
-			continue
-		}
-		t.checkFirstRow()
-		if err := t.row(t.comma); err != nil {
-			t.refuse(err)
-		}
-	}
-	if head != nil {
-		head.end()
-	}
-}
-
-// checkFirstRow reports a doubted first row once a narrower one shows that it had a cell too many.
-func (t *csvRows) checkFirstRow() {
-	if t.doubtedFirst > 0 && t.cells.filled > 0 && t.cells.count >= len(t.format.columns) && t.cells.count < t.width.filled {
-		t.refuseLines(t.doubtedFirst, t.doubtedFirst, fmt.Errorf(
-			"the row has %d cells, and line %d has %d; if a number in it has a comma, only the digits before that are stored: delete the sample, and put the number in quotes",
-			t.width.count, t.line, t.cells.count))
-		t.doubtedFirst = 0
-	}
-}
-
-// row adds the samples of the current cells, which comma has separated.
-func (t *csvRows) row(comma byte) error {
-	if t.cells.filled == 0 {
-		return nil
-	}
-	if err := t.parse(comma); err != nil {
-		return err
-	}
-	for _, s := range t.samples {
-		if len(t.name) > 0 {
-			s.name = t.name
-		}
-		t.add(s.name, sample{t.at, s.value})
-	}
-	return nil
-}
-
-// parse sets the labels, the time and the samples from the current cells.
-func (t *csvRows) parse(comma byte) error {
-	if err := t.checkWidth(comma); err != nil {
-		return err
-	}
-	t.name, t.at, t.samples = nil, t.arrived, t.samples[:0]
-	timed, nameless := !t.format.timed, false
-	for i := range t.format.columns {
-		column, cell := &t.format.columns[i], t.cells.text[i]
-		var err error
-		switch text := bytes.TrimSpace(cell); {
-		case column.label == metricName:
-			cell, err = t.inUTF8(cell)
-			t.name = textOf(cell)
-		case column.label != "":
-			cell, err = t.inUTF8(cell)
-			t.labels.add(t.labels.copy(column.label), textOf(cell))
-		case len(text) == 0:
-		case column.value:
-			var value float64
-			value, err = t.numbers.parse(text, comma)
-			t.samples, nameless = append(t.samples, csvSample{column.metric, value}), nameless || len(column.metric) == 0
-		case column.time != nil:
-			t.at, err = column.time(string(text))
-			timed = true
-		}
-		if err != nil {
-			return fmt.Errorf("column %d: %w", i+1, err)
-		}
-	}
-	switch {
-	case len(t.samples) > 0 && !timed:
-		return errors.New("the time is missing")
-	case nameless && len(t.name) == 0:
-		return errors.New("the name of the metric is missing")
-	}
-	return nil
-}
-
-// checkWidth returns an error if cells are missing, or if a separator stands within one.
-func (t *csvRows) checkWidth(comma byte) error {
-	const advice = "a cell with %q, such as a number with a decimal comma or thousands, must be in quotes"
-	switch c := &t.cells; {
-	case c.count == 1 && len(t.format.columns) > 1:
-		return fmt.Errorf("%q is one cell, and the format has %d columns; commas, semicolons or tabs separate them", shorten(c.text[0]), len(t.format.columns))
-	case c.count < len(t.format.columns):
-		return fmt.Errorf("the row has %d cells separated by %q, and the format has %d columns", c.count, comma, len(t.format.columns))
-	case !t.width.header && comma == ',' && t.numbers.named == ',' && c.count > len(t.format.columns) && t.hasSplitNumber():
-		return fmt.Errorf("the row has %d cells, and the format has %d columns; "+advice, c.count, len(t.format.columns), comma)
-	case t.width.count == 0, c.count <= t.width.count, c.filled <= t.width.filled:
-	case t.width.header:
-		return fmt.Errorf("the row has %d cells, and the header has %d; "+advice, c.count, t.width.count, comma)
-	case comma == ',' && t.hasSplitNumber():
-		return fmt.Errorf("the row has %d cells, and the first row has %d; "+advice, c.count, t.width.count, comma)
-	}
-	return nil
-}
-
-// hasSplitNumber reports whether a value and the cell after it may be one number with a comma.
-func (t *csvRows) hasSplitNumber() bool {
-	for i, next := range t.cells.text[1:] {
-		whole, _, _ := bytes.Cut(next, []byte{'.'})
-		if t.format.columns[i].value && isDigits(bytes.TrimLeft(t.cells.text[i], "+-")) && isDigits(whole) {
-			return true
-		}
-	}
-	return false
 }
 
 // charsetOf returns the encoding that a request names, or nil if that is UTF-8 or unknown.
@@ -198,26 +49,201 @@ func charsetOf(r *http.Request) encoding.Encoding {
 	return nil
 }
 
-// inUTF8 converts a cell from the sender's charset. Some clients name Latin-1 whatever they send,
-// so valid UTF-8 stays then. In other charsets, text may look like UTF-8 by chance.
-func (t *csvRows) inUTF8(cell []byte) ([]byte, error) {
-	switch {
-	case (t.charset == nil || t.charset == charmap.Windows1252) && utf8.Valid(cell):
-		return cell, nil
-	case t.charset == nil:
-		return nil, fmt.Errorf("%q is not valid UTF-8; save the file as CSV UTF-8, or name its encoding, as in Content-Type: text/csv; charset=windows-1252", shorten(cell))
-	}
-	text, err := t.charset.NewDecoder().Bytes(cell)
-	if err != nil || bytes.ContainsRune(text, utf8.RuneError) {
-		return nil, fmt.Errorf("%q is not in the charset that the request names; save the file as CSV UTF-8", shorten(cell))
-	}
-	return text, nil
+// csvFile translates a CSV file: any titles, at most one header, and rows of data.
+type csvFile struct {
+	*stream
+
+	table    csvTable
+	splitter *csvSplitter
+	// separators are those that the file may have.
+	separators string
+
+	// start has the lines that are held back, with held bytes. begun means that they are translated.
+	start []csvLine
+	held  int
+	begun bool
+	// skipped is the last line above the data, until something shows that it was no bad row.
+	skipped *csvLine
 }
 
-// textOf returns the text of a cell. See sampletext.ParseCell.
-func textOf(cell []byte) []byte {
-	if len(cell) > 0 && cell[0] == '\'' {
-		return []byte(sampletext.ParseCell(string(cell)))
+// csvLine is a line that is not blank, or several if a cell in quotes has line ends.
+type csvLine struct {
+	text    []byte
+	number  int
+	arrived int64
+}
+
+// doubt is the error of a row that has several readings. It ends the file, since the rows below it
+// may be misread without any error. A doubt in the start of a file also rejects the rows above it,
+// unless they are certain.
+type doubt struct {
+	error
+	aboveIsCertain bool
+}
+
+// translate adds the samples of all rows.
+func (t *csvFile) translate() {
+	t.joinLines(func(line []byte, within bool) bool { return openCell(line, within, t.separators) })
+	t.pending = func() { t.begin(false) }
+	for text, more := t.next(); more; text, more = t.next() {
+		if len(bytes.TrimSpace(text)) == 0 {
+			continue
+		}
+		if !t.reserve(t.held + splitBytes(text, t.separators)) {
+			return
+		}
+		if !t.begun {
+			t.hold(text)
+		} else if err := t.row(text); err != nil {
+			t.refuse(misquoted{err})
+		}
 	}
-	return cell
+	t.begin(true)
+	if t.skipped != nil && t.refusals == 0 && t.failure == nil {
+		t.refuseUnreadable(t.skipped.number, fmt.Errorf(
+			"%q has no value where the format has one, and no row of data follows", shorten(bytes.TrimSpace(t.skipped.text))))
+	}
+}
+
+// hold adds a line to the start of the file.
+func (t *csvFile) hold(text []byte) {
+	if separator, named := namedSeparator(text); named && len(t.start) == 0 {
+		t.separators = separator
+		return
+	}
+	if first, _, joined := bytes.Cut(text, []byte{'\n'}); joined && !t.splitter.canSplit(text, t.separators) {
+		t.records.separate()
+		text = first
+	}
+	t.start = append(t.start, csvLine{bytes.Clone(text), t.line, t.arrived})
+	t.held += len(text)
+	if len(t.start) == heldLines || t.held >= heldBytes {
+		t.begin(true)
+	}
+}
+
+// namedSeparator reads a line such as "sep=;", by which Excel learns the separator.
+func namedSeparator(line []byte) (separator string, named bool) {
+	rest, named := bytes.CutPrefix(bytes.TrimSuffix(line, []byte{'\r'}), []byte("sep="))
+	if !named || len(rest) == 0 || len(bytes.TrimSpace(rest[1:])) > 0 {
+		return "", false
+	}
+	return string(rest[:1]), rest[0] < utf8.RuneSelf && !strings.ContainsRune("\x00\"\r\n", rune(rest[0]))
+}
+
+// begin chooses the reading of the file, and translates its start. Unless the start is complete,
+// it waits for more lines if the present ones say too little.
+func (t *csvFile) begin(complete bool) {
+	if t.begun || t.failure != nil || len(t.start) == 0 {
+		return
+	}
+	t.line = 0 // an error must not say that any line is stored
+	readings := readingsOf(t.start, t.separators, t.table.format, t.splitter)
+	if !complete && !readings.areTelling() {
+		return
+	}
+	reading, err := readings.choose(t.table.numbers.named)
+	if err != nil {
+		t.rejectFile(t.start[0].number, err)
+		return
+	}
+	rows := t.start[reading.firstRow:]
+	if err := t.table.begin(reading); err != nil {
+		t.rejectFile(t.start[reading.headerAt].number, err)
+		return
+	}
+	if line, err := t.firstDoubt(rows); err != nil {
+		t.rejectFile(line, err)
+		return
+	}
+	if reading.firstRow > 0 && !reading.hasSureHeader() {
+		t.skipped = &t.start[reading.firstRow-1]
+	}
+	t.begun, t.separators = true, string(reading.separator)
+	for _, line := range rows {
+		t.line, t.arrived = line.number, line.arrived
+		t.labels.reset()
+		if err := t.row(line.text); err != nil {
+			t.refuse(err)
+		}
+		if t.failure != nil {
+			break
+		}
+	}
+}
+
+// firstDoubt reads rows without storing them. It returns the first doubt that rejects them all.
+func (t *csvFile) firstDoubt(rows []csvLine) (line int, _ error) {
+	trial := t.table
+	for _, row := range rows {
+		cells, err := t.splitter.split(row.text, trial.separator)
+		if err != nil {
+			trial.above = rowBad
+			continue
+		}
+		err = trial.read(cells)
+		if d, is := errors.AsType[doubt](err); is {
+			if d.aboveIsCertain {
+				break
+			}
+			return row.number, err
+		}
+	}
+	return 0, nil
+}
+
+func (t *csvFile) rejectFile(line int, err error) {
+	t.fail(quorate.Errorf(quorate.Invalid, "line %d: %w; nothing is stored", line, err))
+}
+
+// row adds the samples of the current line, or rejects it. It returns only the error of a line
+// that cannot be split into cells.
+func (t *csvFile) row(text []byte) error {
+	cells, err := t.splitter.split(text, t.table.separator)
+	if err != nil {
+		t.table.above = rowBad
+		return err
+	}
+	if err = t.table.read(cells); err != nil && t.isForeignHeader(text) {
+		err = secondTable(string(bytes.TrimSpace(text)))
+	}
+	switch _, doubted := errors.AsType[doubt](err); {
+	case doubted:
+		t.store()
+		t.failInLine(quorate.Errorf(quorate.Invalid, "line %d ends the file: %w", t.line, err))
+	case err != nil:
+		t.refuse(err)
+	case len(t.table.row.samples) > 0:
+		t.skipped = nil
+		t.addRow(&t.table.row)
+	}
+	return nil
+}
+
+// isForeignHeader reports whether a bad row is a header with another separator. Unless they have
+// times, the rows below it would be split at their decimal commas.
+func (t *csvFile) isForeignHeader(text []byte) bool {
+	if t.table.format.timed || t.table.separator != ',' || bytes.ContainsRune(text, ',') {
+		return false
+	}
+	return strings.ContainsFunc(usualSeparators, func(separator rune) bool {
+		cells, _ := t.splitter.split(text, separator)
+		return t.table.format.kindOf(cells, t.table.header) == rowHeader
+	})
+}
+
+func (t *csvFile) addRow(row *csvRow) {
+	at := t.arrived
+	if t.table.format.timed {
+		at = row.at
+	}
+	for _, l := range row.labels {
+		t.labels.add(t.labels.copy(l.name), t.labels.copy(l.value))
+	}
+	for _, s := range row.samples {
+		if row.name != "" {
+			s.name = row.name
+		}
+		t.add(t.labels.copy(s.name), sample{at, s.value})
+	}
 }

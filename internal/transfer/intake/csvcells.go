@@ -1,120 +1,169 @@
 package intake
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
 )
 
-// csvCells are the cells of a row. They point into its line.
-type csvCells struct {
-	// text has the first cells, without their quotes and without the spaces around them.
-	text [][]byte
-	// count is the number of all cells, and filled the number up to the last that is not empty.
-	count, filled int
+// usualSeparators are those that a file need not name.
+const usualSeparators = "\t;|,"
+
+var (
+	errLoneCR = errors.New("a carriage return stands within the row; end all lines in the same way, or put the cell in quotes")
+	// paddedCell matches a cell in quotes with the spaces around it, and the character after them.
+	paddedCell = regexp.MustCompile(` *("(?:[^"]|"")*") *([^" ]|$)`)
+)
+
+// csvSplitter splits records into cells with encoding/csv. The reader gets one record at a time,
+// because it limits neither the length of a record nor how far a stray quote reaches.
+type csvSplitter struct {
+	record   bytes.Reader
+	buffered *bufio.Reader
+	reader   *csv.Reader
+	plain    []string
 }
 
-var errLoneCR = errors.New("a carriage return stands within the row; end all lines in the same way, or put the cell in quotes")
+func newCSVSplitter() *csvSplitter {
+	s := new(csvSplitter)
+	s.buffered = bufio.NewReader(&s.record)
+	s.reader = csv.NewReader(s.buffered)
+	s.reader.FieldsPerRecord, s.reader.ReuseRecord = -1, true
+	return s
+}
 
-// split splits a line at comma and keeps the text of so many cells. Its errors are about quotes
-// and line ends.
-func (c *csvCells) split(line []byte, comma byte, keep int) error {
-	c.text, c.count, c.filled = c.text[:0], 0, 0
-	returns := bytes.IndexByte(line, '\r') >= 0
-	for more := true; more; {
-		var cell []byte
-		if start := openingQuote(line, comma); start >= 0 {
-			var err error
-			if cell, line, more, err = cutQuoted(line[start:], comma); err != nil {
-				if c.count >= keep { // the format ignores the rest
-					return nil
-				}
-				return fmt.Errorf("column %d: %w", c.count+1, err)
-			}
+// splitBytes returns the memory that splitting a record may need.
+func splitBytes(record []byte, separators string) int {
+	const copies, bytesPerCell = 6, 96 // the reader's slices grow by copying
+	if size := (copies + bytesPerCell) * len(record); size <= lineBuffer {
+		return size
+	}
+	size := copies * len(record)
+	for i := range len(separators) {
+		size += bytesPerCell * bytes.Count(record, []byte{separators[i]})
+	}
+	return size
+}
+
+// split returns the cells of a record, without unquoted spaces around them. The slice is valid
+// until the next call. The errors are about quotes and line ends.
+func (s *csvSplitter) split(record []byte, separator rune) ([]string, error) {
+	record = bytes.TrimRight(record, "\r")
+	if bytes.IndexByte(record, '"') < 0 && bytes.IndexByte(record, '\r') < 0 {
+		return s.splitPlain(record, separator), nil
+	}
+	s.reader.Comma, s.reader.TrimLeadingSpace = separator, !unicode.IsSpace(separator)
+	cells, err := s.read(record, false)
+	if err == nil {
+		return cells, nil
+	}
+	// RFC 4180 allows neither spaces around quotes nor a quote within an unquoted cell, as in 3.5" disk.
+	if cells, padded := s.read(paddedCell.ReplaceAll(record, []byte("$1$2")), false); padded == nil {
+		return cells, nil
+	}
+	if errors.Is(err, csv.ErrBareQuote) {
+		return s.read(record, true)
+	}
+	return nil, err
+}
+
+// splitPlain splits a record without quotes, as most are. That saves 40 % in BenchmarkCSVWithoutQuotes.
+func (s *csvSplitter) splitPlain(record []byte, separator rune) []string {
+	s.plain = s.plain[:0]
+	for cell := range strings.SplitSeq(string(record), string(separator)) {
+		s.plain = append(s.plain, strings.TrimSpace(cell))
+	}
+	return s.plain
+}
+
+// canSplit reports whether any of the separators splits a record without an error.
+func (s *csvSplitter) canSplit(record []byte, separators string) bool {
+	return strings.ContainsFunc(separators, func(separator rune) bool {
+		_, err := s.split(record, separator)
+		return err == nil
+	})
+}
+
+func (s *csvSplitter) read(record []byte, bareQuotes bool) ([]string, error) {
+	s.record.Reset(record)
+	if bytes.IndexByte(record, '\n') >= 0 { // the reader removes one CR from each line, even within a cell
+		s.record.Reset(bytes.ReplaceAll(record, []byte("\n"), []byte("\r\n")))
+	}
+	s.buffered.Reset(&s.record)
+	s.reader.LazyQuotes = bareQuotes
+	cells, err := s.reader.Read()
+	if err == nil && s.record.Len()+s.buffered.Buffered() > 0 {
+		err = csv.ErrQuote
+	}
+	if err != nil {
+		return nil, quoteError{err, len(cells) + 1}
+	}
+	return cells, s.trim(cells, record)
+}
+
+// trim removes the spaces around those cells of the latest record that have no quotes.
+func (s *csvSplitter) trim(cells []string, record []byte) error {
+	var lines [][]byte
+	returns := bytes.Count(record, []byte{'\r'})
+	for i, cell := range cells {
+		trimmed := strings.TrimSpace(cell)
+		if cell == "" || len(trimmed) == len(cell) && returns == 0 {
+			continue
+		}
+		if lines == nil {
+			lines = bytes.Split(record, []byte{'\n'})
+		}
+		first, _ := s.reader.FieldPos(0)
+		if line, column := s.reader.FieldPos(i); bytes.HasPrefix(lines[line-first][column-1:], []byte{'"'}) {
+			returns -= strings.Count(cell, "\r")
 		} else {
-			cell, line, more = bytes.Cut(line, []byte{comma})
-			if cell = bytes.TrimSpace(cell); returns && bytes.IndexByte(cell, '\r') >= 0 {
-				return errLoneCR
-			}
+			cells[i] = trimmed
 		}
-		if c.count++; c.count <= keep {
-			c.text = append(c.text, cell)
-		}
-		if len(cell) > 0 {
-			c.filled = c.count
-		}
+	}
+	if returns > 0 {
+		return errLoneCR
 	}
 	return nil
 }
 
-// cutQuoted returns the cell that a text begins with after its opening quote, and the cells after
-// it. more reports whether there are any.
-func cutQuoted(text []byte, comma byte) (cell, rest []byte, more bool, err error) {
-	end, doubled := closingQuote(text)
-	if end < 0 {
-		return nil, nil, false, errors.New("the quote is not closed")
-	}
-	after, rest, more := bytes.Cut(text[end+1:], []byte{comma})
-	if len(bytes.TrimSpace(after)) > 0 {
-		return nil, nil, false, errors.New("there is text after the closing quote")
-	}
-	if cell = text[:end]; doubled {
-		cell = bytes.ReplaceAll(cell, []byte(`""`), []byte(`"`))
-	}
-	return cell, rest, more, nil
+// quoteError replaces the reader's error, whose line numbers are not those of the file.
+type quoteError struct {
+	cause  error
+	column int
 }
 
-// openingQuote returns where the text of a cell begins that is in quotes, or -1.
-func openingQuote(text []byte, comma byte) int {
-	for i, c := range text {
-		switch {
-		case c == '"':
-			return i + 1
-		case c == comma, c != ' ' && c != '\t':
-			return -1
-		}
-	}
-	return -1
-}
+func (e quoteError) Unwrap() error { return e.cause }
 
-// closingQuote returns the index of the quote that ends a text, or -1. doubled reports whether
-// there are doubled ones before it.
-func closingQuote(text []byte) (end int, doubled bool) {
-	for i := 0; i < len(text); i++ {
-		next := bytes.IndexByte(text[i:], '"')
-		if next < 0 {
-			break
-		}
-		if i += next; i+1 == len(text) || text[i+1] != '"' {
-			return i, doubled
-		}
-		i++
-		doubled = true
-	}
-	return -1, doubled
+func (e quoteError) Error() string {
+	return fmt.Sprintf("column %d: the quote is not closed at the end of the cell; a quote within a cell must be doubled", e.column)
 }
 
 // openCell reports whether a line ends within a cell in quotes.
-func openCell(line []byte, within bool, comma byte) bool {
-	for {
-		if !within {
-			start := openingQuote(line, comma)
-			if start < 0 {
-				_, rest, more := bytes.Cut(line, []byte{comma})
-				if line = rest; !more {
-					return false
-				}
-				continue
-			}
-			line = line[start:]
+func openCell(line []byte, within bool, separators string) bool {
+	for at := 0; ; at++ {
+		next := bytes.IndexByte(line[at:], '"')
+		if next < 0 {
+			return within
 		}
-		end, _ := closingQuote(line)
-		if end < 0 {
-			return true
-		}
-		_, rest, more := bytes.Cut(line[end+1:], []byte{comma})
-		if line, within = rest, false; !more {
-			return false
+		at += next
+		switch {
+		case !within:
+			within = beginsCell(line[:at], separators)
+		case bytes.HasPrefix(line[at:], []byte(`""`)):
+			at++
+		default:
+			within = false
 		}
 	}
+}
+
+// beginsCell reports whether a cell begins after the first part of a line.
+func beginsCell(before []byte, separators string) bool {
+	text := bytes.TrimRight(before, " \t")
+	return len(text) == 0 || bytes.ContainsAny(before[len(text)-1:], separators)
 }

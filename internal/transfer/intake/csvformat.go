@@ -17,14 +17,17 @@ const maxColumns = 10_000
 // csvFormat says what the columns of a CSV file have. Columns of no kind are nil or empty.
 type csvFormat struct {
 	columns []csvColumn
-	// timed reports whether there is a column with times.
-	timed bool
+	// timed reports whether there is a column with times, and timeAt is its index.
+	timed  bool
+	timeAt int
+	// names has the index of a column by its name in small letters.
+	names map[string]int
 }
 
 // csvColumn is a column with a label, with values or with times.
 type csvColumn struct {
 	label  string
-	metric []byte
+	metric string
 	// value reports that the column has values. The name of their metric may be in a label.
 	value bool
 	time  func(cell string) (ms int64, err error)
@@ -33,7 +36,7 @@ type csvColumn struct {
 // parseCSVFormat reads the parameter format. It is a list of NUMBER:KIND:CONTEXT, or the names
 // of all columns as the export has them.
 func parseCSVFormat(text string) (*csvFormat, error) {
-	f := new(csvFormat)
+	f := &csvFormat{names: make(map[string]int)}
 	if text == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "the parameter format is missing: it says what the columns have, such as 1:time:unix_s,2:label:room,3:metric:celsius")
 	}
@@ -53,17 +56,13 @@ func parseCSVFormat(text string) (*csvFormat, error) {
 	return f, nil
 }
 
-// kept returns the number of a row's cells that matter: one more than the columns, since it may be
-// the rest of the last value.
-func (f *csvFormat) kept() int { return len(f.columns) + 1 }
-
 // name returns what a header may call a column, or "".
 func (c *csvColumn) name() string {
 	switch {
-	case c.value && len(c.metric) == 0:
+	case c.value && c.metric == "":
 		return "__value__"
 	case c.value:
-		return string(c.metric)
+		return c.metric
 	}
 	return c.label
 }
@@ -99,11 +98,11 @@ func (f *csvFormat) set(number int, text string) error {
 	case kind == "label" && context != "":
 		c.label = context
 	case kind == "metric":
-		c.metric, c.value = []byte(context), true
+		c.metric, c.value = context, true
 	case kind == "time" && f.timed:
 		return errors.New("there is another column with times")
 	case kind == "time":
-		f.timed = true
+		f.timed, f.timeAt = true, number-1
 		if layout, custom := strings.CutPrefix(context, "custom:"); custom && time.Unix(1e9, 0).UTC().Format(layout) == layout {
 			return fmt.Errorf("the layout %q has no part of Go's example time 2006-01-02 15:04:05; write dd.MM.yyyy as 02.01.2006", layout)
 		}
@@ -113,6 +112,9 @@ func (f *csvFormat) set(number int, text string) error {
 		}
 	default:
 		return errors.New("must be NUMBER:label:NAME, NUMBER:metric:NAME or NUMBER:time:FORMAT")
+	}
+	if name := c.name(); name != "" {
+		f.names[strings.ToLower(name)] = number - 1
 	}
 	return nil
 }

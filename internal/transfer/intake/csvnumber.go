@@ -31,29 +31,42 @@ func parseDecimal(text string) (csvNumbers, error) {
 }
 
 // parse reads a value in a file with this separator between its cells.
-func (n *csvNumbers) parse(cell []byte, separator byte) (float64, error) {
-	text, mark := string(cell), byte('.')
-	at := strings.IndexByte(text, '.')
-	if at < 0 {
-		if at = strings.IndexByte(text, ','); at >= 0 {
-			text, mark = text[:at]+"."+text[at+1:], ','
-		}
-	}
-	value, err := sampletext.ParseCSVValue(text)
+func (n *csvNumbers) parse(cell string, separator rune) (float64, error) {
+	value, mark, err := parseNumber(cell)
 	switch {
 	case err != nil:
-		return 0, notANumber(string(cell))
-	case at < 0, mark == n.mark:
+		return 0, notANumber(cell)
+	case mark == 0, mark == n.mark:
 		return value, nil
 	case n.mark != 0:
 		return 0, fmt.Errorf("%q has a %s, but the file's numbers have a decimal %s; write them without thousands separators", shorten(cell), markName(mark), markName(n.mark))
-	case (mark == ',' || separator == ';') && mayBeThousands(text, at):
+	case (mark == ',' || separator == ';') && mayBeThousands(cell, mark):
 		// Where a point separates thousands, spreadsheets write semicolons between cells.
-		return 0, fmt.Errorf("%q may have a thousands separator or a decimal %s; if it means %s, remove the separator, and if it means %v, add the parameter decimal=%[2]s",
-			cell, markName(mark), text[:at]+text[at+1:], value)
+		return 0, doubt{error: fmt.Errorf("%q may have a thousands separator or a decimal %s; if it means %s, remove the separator, and if it means %v, add the parameter decimal=%[2]s",
+			cell, markName(mark), strings.Replace(cell, string(mark), "", 1), value)}
 	}
 	n.mark = mark
 	return value, nil
+}
+
+// parseNumber reads a number with either decimal mark, and returns the mark that it has, or 0.
+func parseNumber(text string) (value float64, mark byte, err error) {
+	switch {
+	case strings.Contains(text, "."):
+		mark = '.'
+	case strings.Contains(text, ","):
+		mark, text = ',', strings.Replace(text, ",", ".", 1)
+	}
+	value, err = sampletext.ParseCSVValue(text)
+	return value, mark, err
+}
+
+// shownMark returns the mark of a number if it can only be a decimal mark, and else 0.
+func shownMark(text string) byte {
+	if _, mark, err := parseNumber(text); err == nil && !mayBeThousands(text, mark) {
+		return mark
+	}
+	return 0
 }
 
 func markName(mark byte) string {
@@ -64,10 +77,45 @@ func markName(mark byte) string {
 }
 
 // mayBeThousands reports whether the only mark in a number stands where a thousands separator would.
-func mayBeThousands(number string, mark int) bool {
-	whole, fraction := strings.TrimLeft(number[:mark], "+-"), number[mark+1:]
+func mayBeThousands(number string, mark byte) bool {
+	whole, fraction, _ := strings.Cut(strings.TrimLeft(number, "+-"), string(mark))
 	return isDigits(whole) && len(whole) <= 3 && whole[0] != '0' && isDigits(fraction) && len(fraction) == 3
 }
+
+// isSplitNumber reports whether two cells may be one number with a comma: 11,5 or 1,250.5 or 1,5E-3.
+func isSplitNumber(first, second string) bool {
+	_, _, err := parseNumber(second)
+	if err != nil || !isDigits(second[:1]) {
+		return false
+	}
+	return isDigits(strings.TrimLeft(first, "+-")) || isDigits(second) && mayBeThousands(first, '.') // 1.250,5
+}
+
+// isNumeric reports whether a text is a number in some notation, which may be a wrong one.
+func isNumeric(text string) bool {
+	if hasDigit(text) && !strings.ContainsFunc(text, unicode.IsLetter) {
+		return true
+	}
+	_, _, err := parseNumber(text)
+	return err == nil
+}
+
+// isWord reports whether a text that is neither empty nor a number may name a column. "21 kg", "n/a"
+// and a spreadsheet's "#DIV/0!" stand for a value instead.
+func isWord(text string) bool {
+	switch strings.ToLower(text) {
+	case "n/a", "na", "none", "-", "–", "?", "true", "false":
+		return false
+	}
+	isError := len(text) > 1 && text[0] == '#' && strings.ToUpper(text) == text
+	return !isError && !hasLeadingDigit(text)
+}
+
+func hasLeadingDigit(text string) bool {
+	return strings.IndexFunc(strings.TrimLeft(text, "+-"), unicode.IsDigit) == 0
+}
+
+func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }
 
 func notANumber(cell string) error {
 	digits := strings.Map(func(r rune) rune {

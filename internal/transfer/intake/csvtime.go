@@ -59,8 +59,11 @@ func checkUnit(at, perMilli int64, unit string) error {
 
 func parseRFC3339(cell string) (int64, error) {
 	text := strings.ToUpper(strings.Replace(cell, " ", "T", 1)) // it allows a space and small letters
-	if at, err := time.Parse(time.RFC3339, text); err == nil {
-		return at.UnixMilli(), nil
+	// ISO 8601 also allows the offsets +0100 and +01.
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07"} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at.UnixMilli(), nil
+		}
 	}
 	if _, err := time.Parse("2006-01-02T15:04:05", text); err == nil {
 		return 0, fmt.Errorf("%q has no time zone; add Z or an offset like +01:00, or read it as UTC with a custom layout", cell)

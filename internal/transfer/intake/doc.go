@@ -5,5 +5,6 @@
 //
 // A body of lines may have any length, and may have no end. It is translated and stored in
 // parts, in bounded memory. A line with an error does not keep other lines from being
-// stored. The response names the first such line, and counts them.
+// stored. The response names the first such line, and counts them. Only a line of CSV that has
+// several readings ends its file.
 package intake

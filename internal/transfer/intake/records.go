@@ -21,7 +21,6 @@ type records struct {
 	joined []byte
 	end    int    // of the first of the joined lines, or 0 if the record is one line
 	again  []byte // lines with their ends that come before the next one of lines
-	err    error  // what peek got instead of the line after again
 	number int    // the number of the latest line
 }
 
@@ -74,44 +73,11 @@ func (r *records) separate() {
 	r.end = 0
 }
 
-// peek returns the next line that is not blank. It returns nil at the end, at an error, and after
-// lineBuffer bytes of blank lines. next still returns these lines and the error, unless reserve has
-// ended the stream. The latest record is no longer valid.
-func (r *records) peek() []byte {
-	for seen := 0; seen < lineBuffer; {
-		if seen == len(r.again) && !r.readMore() {
-			break
-		}
-		line, _, _ := bytes.Cut(r.again[seen:], []byte{'\n'})
-		if len(bytes.TrimSpace(line)) > 0 {
-			return line
-		}
-		seen += len(line) + 1
-	}
-	return nil
-}
-
-// readMore adds a line to again, and reports whether there was one.
-func (r *records) readMore() bool {
-	if r.err != nil {
-		return false
-	}
-	line, err := r.lines.next()
-	if r.err = err; err != nil || !r.reserve(len(r.again)+2*len(line)) {
-		return false
-	}
-	r.again = append(append(r.again, line...), '\n')
-	return true
-}
-
 // line returns the next line without its end.
 func (r *records) line() (line []byte, err error) {
-	switch {
-	case len(r.again) > 0:
+	if len(r.again) > 0 {
 		line, r.again, _ = bytes.Cut(r.again, []byte{'\n'})
-	case r.err != nil:
-		err, r.err = r.err, nil
-	default:
+	} else {
 		line, err = r.lines.next()
 	}
 	if err == nil || errors.Is(err, errLongLine) {

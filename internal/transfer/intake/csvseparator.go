@@ -1,0 +1,121 @@
+package intake
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// csvReadings are the readings of one file, each with another separator.
+type csvReadings []*csvReading
+
+// readingsOf reads the start of a file with each separator that it has, or else with the last.
+func readingsOf(start []csvLine, separators string, format *csvFormat, splitter *csvSplitter) (all csvReadings) {
+	for i, separator := range separators {
+		occurs := slices.ContainsFunc(start, func(l csvLine) bool { return bytes.ContainsRune(l.text, separator) })
+		if occurs || len(all) == 0 && i == len(separators)-1 {
+			r := &csvReading{format: format, separator: separator, headerAt: -1, firstData: -1, narrowest: maxLine}
+			r.read(start, splitter)
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// choose returns the only reading that gives a table. Of several tables, all but one must be ruled
+// out by a header, by the other lines, or by the decimal mark that the request names.
+func (all csvReadings) choose(mark byte) (*csvReading, error) {
+	tables := all.where(all.isTable)
+	if len(tables) == 0 {
+		return slices.MaxFunc(all, compareHeaders), nil
+	}
+	for _, left := range []csvReadings{
+		tables,
+		tables.where(tables.hasOwnHeader),
+		tables.where(tables.isMoreThanLabels),
+		tables.where(func(r *csvReading) bool { return r.allows(mark) }),
+	} {
+		if len(left) == 1 {
+			return left[0], nil
+		}
+	}
+	first, second := tables[0], tables[1]
+	remedy := ""
+	if first.hasCommas && mark == 0 {
+		remedy = ", or the parameter decimal=comma or decimal=point"
+	}
+	return nil, fmt.Errorf("the cells may be separated by %q or by %q; add a first line like sep=%[1]c%[3]s", first.separator, second.separator, remedy)
+}
+
+// isTable reports whether a reading has data, or the header of what another one takes for data.
+func (all csvReadings) isTable(r *csvReading) bool {
+	return r.hasNumbers || slices.ContainsFunc(all, r.heads)
+}
+
+// heads reports whether the header of this reading belongs to the first data of another. So a wrong
+// format does not split the rows below "room;floor;celsius" at their decimal commas. A valid time
+// leaves no such doubt.
+func (r *csvReading) heads(other *csvReading) bool {
+	if r.format.timed || r.headerAt <= other.headerAt || r.headerAt > other.firstData {
+		return false
+	}
+	if r.headerAt == other.firstData {
+		return r.names > 0
+	}
+	return r.kinds[other.firstData] != rowShort
+}
+
+// hasOwnHeader reports whether a table has a header that the other tables cannot explain.
+func (all csvReadings) hasOwnHeader(r *csvReading) bool {
+	return r.header != nil && !slices.ContainsFunc(all, func(other *csvReading) bool { return other != r && other.disputes(r) })
+}
+
+// disputes reports whether this reading has data where another one has its titles or its header.
+func (r *csvReading) disputes(other *csvReading) bool {
+	header := other.headerAt
+	titles := r.kinds[min(1, header):header] // the first may look like data, as "January, 2027" does
+	below := r.kinds[header+1:]
+	switch {
+	case slices.Contains(titles, rowData):
+		return true
+	case other.separator == ',' && other.names < len(other.format.names):
+		return slices.Contains(r.kinds[header:], rowData) // words with a comma may be a title
+	case r.kinds[header] != rowData:
+		return false
+	case len(below) == 0:
+		return true
+	}
+	return other.names == 0 && below[0] != rowShort
+}
+
+// isMoreThanLabels is false for a separator that stands in a few labels of another table: that one
+// has every line, and this one not half of them.
+func (all csvReadings) isMoreThanLabels(r *csvReading) bool {
+	isComplete := func(other *csvReading) bool { return other.unsplit == 0 }
+	return 2*r.unsplit <= len(r.kinds) || !slices.ContainsFunc(all, isComplete)
+}
+
+// allows reports whether a reading agrees with the decimal mark that the request names.
+func (r *csvReading) allows(mark byte) bool {
+	return mark == ',' && r.separator != ',' || mark == '.' && !r.hasCommas
+}
+
+// compareHeaders orders readings without a table, so that errors are about the right cells.
+func compareHeaders(a, b *csvReading) int {
+	return cmp.Or(cmp.Compare(a.names, b.names), cmp.Compare(min(a.firstData, 0), min(b.firstData, 0)), cmp.Compare(a.headerAt, b.headerAt))
+}
+
+// areTelling reports whether a stream has sent enough to choose. A single line with two readings,
+// such as "room;PM2,5", waits for the next.
+func (all csvReadings) areTelling() bool {
+	if !slices.ContainsFunc(all, func(r *csvReading) bool { return r.hasNumbers }) {
+		return false
+	}
+	splitFirstLine := all.where(func(r *csvReading) bool { return r.kinds[0] != rowShort })
+	return all[0].format.timed || len(all[0].kinds) > 1 || len(splitFirstLine) == 1
+}
+
+func (all csvReadings) where(keep func(*csvReading) bool) csvReadings {
+	return slices.DeleteFunc(slices.Clone(all), func(r *csvReading) bool { return !keep(r) })
+}
