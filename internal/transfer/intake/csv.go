@@ -238,12 +238,12 @@ func (t *csvFile) addRow(row *csvRow) {
 		at = row.at
 	}
 	for _, l := range row.labels {
-		t.labels.add(t.labels.copy(l.name), t.labels.copy(l.value))
+		t.labels.add(l.name, t.labels.copy(l.value))
 	}
 	for _, s := range row.samples {
 		if row.name != "" {
-			s.name = row.name
+			s.name = t.labels.copy(row.name)
 		}
-		t.add(t.labels.copy(s.name), sample{at, s.value})
+		t.add(s.name, sample{at, s.value})
 	}
 }

@@ -54,9 +54,13 @@ func splitBytes(record []byte, separators string) int {
 // until the next call. The errors are about quotes and line ends.
 func (s *csvSplitter) split(record []byte, separator rune) ([]string, error) {
 	record = bytes.TrimRight(record, "\r")
-	if bytes.IndexByte(record, '"') < 0 && bytes.IndexByte(record, '\r') < 0 {
-		return s.splitPlain(record, separator), nil
+	if s.splitPlain(string(record), byte(separator)) {
+		return s.plain, nil
 	}
+	return s.splitAny(record, separator)
+}
+
+func (s *csvSplitter) splitAny(record []byte, separator rune) ([]string, error) {
 	s.reader.Comma, s.reader.TrimLeadingSpace = separator, !unicode.IsSpace(separator)
 	cells, err := s.read(record, false)
 	if err == nil {
@@ -72,13 +76,36 @@ func (s *csvSplitter) split(record []byte, separator rune) ([]string, error) {
 	return nil, err
 }
 
-// splitPlain splits a record without quotes, as most are. That saves 40 % in BenchmarkCSVWithoutQuotes.
-func (s *csvSplitter) splitPlain(record []byte, separator rune) []string {
+// splitPlain sets plain to the cells of a record, unless it has a control character, or a quote that
+// is not at an end of a cell. Few have, and encoding/csv would take a third of an import's time.
+// FuzzPlainRecord checks that both give the same cells.
+func (s *csvSplitter) splitPlain(record string, separator byte) bool {
 	s.plain = s.plain[:0]
-	for cell := range strings.SplitSeq(string(record), string(separator)) {
-		s.plain = append(s.plain, strings.TrimSpace(cell))
+	for start := 0; start <= len(record); {
+		cell, end := plainCell(record[start:], separator)
+		if start += end; start < len(record) && record[start] != separator {
+			return false
+		}
+		s.plain = append(s.plain, cell)
+		start++
 	}
-	return s.plain
+	return true
+}
+
+// plainCell returns the first cell of a text, and where it ends or something unusual begins.
+func plainCell(text string, separator byte) (cell string, end int) {
+	if strings.HasPrefix(text, `"`) {
+		for end = 1; end < len(text) && text[end] != '\r'; end++ {
+			if text[end] == '"' {
+				return text[1:end], end + 1
+			}
+		}
+		return "", 0
+	}
+	for end < len(text) && text[end] != separator && text[end] != '"' && text[end] > '\r' {
+		end++
+	}
+	return strings.TrimSpace(text[:end]), end
 }
 
 // canSplit reports whether any of the separators splits a record without an error.
@@ -164,6 +191,9 @@ func openCell(line []byte, within bool, separators string) bool {
 
 // beginsCell reports whether a cell begins after the first part of a line.
 func beginsCell(before []byte, separators string) bool {
+	if len(before) == 0 || before[len(before)-1] == separators[0] {
+		return true
+	}
 	text := bytes.TrimRight(before, " \t")
 	return len(text) == 0 || bytes.ContainsAny(before[len(text)-1:], separators)
 }

@@ -52,7 +52,7 @@ func (n *csvNumbers) parse(cell string, separator rune) (float64, error) {
 // parseNumber reads a number with either decimal mark, and returns the mark that it has, or 0.
 func parseNumber(text string) (value float64, mark byte, err error) {
 	switch {
-	case strings.Contains(text, "."):
+	case strings.IndexByte(text, '.') >= 0:
 		mark = '.'
 	case strings.Contains(text, ","):
 		mark, text = ',', strings.Replace(text, ",", ".", 1)

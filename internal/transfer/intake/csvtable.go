@@ -36,11 +36,14 @@ type csvRow struct {
 	samples []csvSample
 }
 
-type csvLabel struct{ name, value string }
+type csvLabel struct {
+	name  []byte
+	value string
+}
 
 // csvSample is a value with the name of its metric.
 type csvSample struct {
-	name  string
+	name  []byte
 	value float64
 }
 
@@ -59,7 +62,7 @@ func (t *csvTable) begin(r *csvReading) error {
 
 // read sets row from the next cells. The error is a doubt if no later row may be read.
 func (t *csvTable) read(cells []string) error {
-	t.row = csvRow{labels: t.row.labels[:0], samples: t.row.samples[:0]}
+	t.row.name, t.row.labels, t.row.samples = "", t.row.labels[:0], t.row.samples[:0]
 	if filled(cells) == 0 {
 		return nil
 	}
@@ -119,11 +122,11 @@ func (t *csvTable) parse(cells []string) error {
 			row.name, err = t.text(cell)
 		case column.label != "":
 			cell, err = t.text(cell)
-			row.labels = append(row.labels, csvLabel{column.label, cell})
+			row.labels = append(row.labels, csvLabel{column.key, cell})
 		case column.value:
 			var value float64
 			value, err = t.numbers.parse(cell, t.separator)
-			row.samples, nameless = append(row.samples, csvSample{column.metric, value}), nameless || column.metric == ""
+			row.samples, nameless = append(row.samples, csvSample{column.key, value}), nameless || column.metric == ""
 		case column.time != nil:
 			row.at, err = column.time(cell)
 			timed = true
@@ -183,6 +186,8 @@ func (t *csvTable) splitNumber(cells []string) string {
 // valid UTF-8 stays then. In other charsets, text may look like UTF-8 by chance.
 func (t *csvTable) text(cell string) (string, error) {
 	switch {
+	case t.charset == nil && isPlainText(cell):
+		return cell, nil
 	case (t.charset == nil || t.charset == charmap.Windows1252) && utf8.ValidString(cell):
 		return sampletext.ParseCell(cell), nil
 	case t.charset == nil:
@@ -193,6 +198,16 @@ func (t *csvTable) text(cell string) (string, error) {
 		return "", fmt.Errorf("%q is not in the charset that the request names; save the file as CSV UTF-8", shorten(cell))
 	}
 	return sampletext.ParseCell(text), nil
+}
+
+// isPlainText reports whether a cell is ASCII without an apostrophe.
+func isPlainText(cell string) bool {
+	for i := range len(cell) {
+		if cell[i] >= utf8.RuneSelf || cell[i] == '\'' {
+			return false
+		}
+	}
+	return true
 }
 
 // bare returns a value or a time without spaces, and without the apostrophe that guards a sign.
