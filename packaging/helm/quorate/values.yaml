@@ -29,11 +29,11 @@ zones:
 config: {}
 env: []                 # as in a container
 # The tenants file, with limits, policies and tenants (docs/tenants.md).
-# It also has retention filters (docs/retention.md). Without multi-tenancy, the tenant is anonymous:
+# It also has retention filters (docs/retention.md). Senders without a header have the tenant anonymous:
 #   tenants: {anonymous: {retention: 2w, retention_filters: ['{__name__=~"slo:.*"}:2y']}}
 tenantsFile: {}
 
-# Rules that Quorate evaluates. With multi-tenancy, each source needs a tenant.
+# Rules that Quorate evaluates. With multi_tenancy.enabled, each source needs a tenant.
 rules:
   files: {}             # file name: content
   tenant: ""            # of files
