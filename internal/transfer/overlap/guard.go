@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/storage"
@@ -22,6 +23,8 @@ const (
 	liveLookupTimeout = 3 * time.Second
 	// fewSeries is the number of series that one selection covers.
 	fewSeries = 200
+	// seriesOfAScrape is the number of series from which single samples are a scrape, and no readings by hand.
+	seriesOfAScrape = 20
 )
 
 // Appender stores the rows of a request. It is a remote.Appender.
@@ -43,6 +46,8 @@ type Guard struct {
 	Logger *slog.Logger
 
 	inFlight inFlight
+	// overlapped has for each quorate.TenantID the time (ms) at which lines last met another scraper's samples.
+	overlapped sync.Map
 }
 
 // Append stores an import without the samples that a Rule leaves out, and without those whose time has another
@@ -55,7 +60,7 @@ func (g *Guard) Append(ctx context.Context, tenant quorate.TenantID, in *wire.Wr
 		return g.Next.Append(ctx, tenant, in)
 	}
 	q := newRequest(in, g.Now())
-	if !q.mayBeHistory() {
+	if !g.mayOverlap(ctx, tenant, q) {
 		return g.appendFirst(ctx, tenant, q)
 	}
 	release, err := g.compareFirst(ctx, tenant, q)
@@ -66,12 +71,12 @@ func (g *Guard) Append(ctx context.Context, tenant quorate.TenantID, in *wire.Wr
 		return g.append(ctx, tenant, in)
 	}
 	defer release()
-	q.judge()
+	g.noteOverlap(tenant, q)
 	result, err := g.append(ctx, tenant, q.rest())
 	return q.account(result, err)
 }
 
-// compareFirst reads the stored samples around those of a request. Other requests wait for its series until release.
+// compareFirst judges a request by the stored samples around its own. Other requests wait for its series until release.
 func (g *Guard) compareFirst(ctx context.Context, tenant quorate.TenantID, q *request) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
@@ -81,7 +86,7 @@ func (g *Guard) compareFirst(ctx context.Context, tenant quorate.TenantID, q *re
 	if release, err = g.inFlight.acquire(ctx, tenant, q.names); err != nil {
 		return nil, err
 	}
-	if err := q.read(ctx, g.Reader, tenant, LongestInterval); err != nil {
+	if err := q.read(ctx, g.Reader, tenant, LongestInterval, q.judge); err != nil {
 		release()
 		return nil, err
 	}
@@ -99,7 +104,7 @@ func (g *Guard) appendFirst(ctx context.Context, tenant quorate.TenantID, q *req
 	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	if err = q.group(); err == nil {
-		err = q.read(ctx, g.Reader, tenant, 0)
+		err = q.read(ctx, g.Reader, tenant, 0, func(*series) {})
 	}
 	if err != nil {
 		return result, g.unreadable(tenant, q, err)

@@ -239,3 +239,66 @@ func TestOnlyALiveSenderWritesWithoutALookup(t *testing.T) {
 	mustAppend(t, g, requestOf(wire.ImportOfLines, live))
 	requireStored(t, s, live)
 }
+
+// scrapeOf returns a request with one sample of a metric, among those of further ones.
+func scrapeOf(series labels.Labels, s Sample, further int) *wire.WriteRequest {
+	in := requestOf(wire.ImportOfLines)
+	addSeries(in, series, []Sample{s})
+	for n := range further {
+		addSeries(in, labels.FromStrings(labels.MetricName, "up"+strconv.Itoa(n)), []Sample{s})
+	}
+	return in
+}
+
+func TestAHistoryInOrderOfTimeDoesNotMix(t *testing.T) {
+	gauge := labels.FromStrings(labels.MetricName, "level")
+	for name, c := range map[string]struct {
+		series  labels.Labels
+		further int
+		end     int64
+	}{
+		"a counter":                  {counterName(), 0, noon},
+		"a gauge in a scrape":        {gauge, seriesOfAScrape, noon},
+		"a counter in a wide scrape": {counterName(), fewSeries, noon},
+		"up to the present":          {counterName(), 0, now},
+	} {
+		g, s := newGuard(t)
+		live, history := scraped(c.end-10*minute, c.end, minute, 2*second), scraped(c.end-12*minute+second, c.end, minute, 0)
+		for n := 0; n < len(live)-1; n += 2 {
+			live[n].V -= 20 // only every other scrape is slow
+		}
+		in := requestOf(wire.NoImport)
+		addSeries(in, c.series, live)
+		mustAppend(t, g, in)
+		for n, sample := range history {
+			_, err := g.Append(t.Context(), 1, scrapeOf(c.series, sample, c.further))
+			require.Equal(t, n >= 2, err != nil, "%s: scrape %d: %v", name, n, err)
+		}
+		got, err := s.samples(t.Context(), c.series)
+		require.NoError(t, err)
+		require.Equal(t, append(history[:2], live...), got, name)
+	}
+}
+
+func TestCurrentLinesAreNotLookedUp(t *testing.T) {
+	g, s := newGuard(t)
+	q := newRequest(scrapeOf(counterName(), Sample{T: now}, 0), g.Now())
+	require.False(t, g.mayOverlap(t.Context(), 1, q))
+	g.overlapped.Store(quorate.TenantID(1), now-second)
+	require.True(t, g.mayOverlap(t.Context(), 1, q), "just after an overlap")
+	require.False(t, g.mayOverlap(t.Context(), 2, q), "of another tenant")
+	q.now += minute
+	require.False(t, g.mayOverlap(t.Context(), 1, q), "later")
+	require.Zero(t, s.reads)
+}
+
+func TestWideLinesAreNotComparedWithTheirOwnPast(t *testing.T) {
+	g, _ := newGuard(t)
+	mustAppend(t, g, scrapeOf(counterName(), Sample{T: noon}, fewSeries))
+	mayOverlap := func(at int64) bool {
+		return g.mayOverlap(t.Context(), 1, newRequest(scrapeOf(counterName(), Sample{T: at}, fewSeries), g.Now()))
+	}
+	require.False(t, mayOverlap(noon+minute))
+	require.False(t, mayOverlap(noon-hour))
+	require.True(t, mayOverlap(noon-minute))
+}

@@ -53,25 +53,6 @@ func (q *request) timeout() time.Duration {
 	return lookupTimeout
 }
 
-// mayBeHistory reports whether the samples must be compared before they are stored. That takes the labels of
-// all series. So it is left out for lines that are all fresh, or that have too few samples of each series to show an interval.
-func (q *request) mayBeHistory() bool {
-	if q.in.Import != wire.ImportOfLines {
-		return true
-	}
-	if !q.in.Backfill && q.oldest > q.now-freshFor.Milliseconds() {
-		return false
-	}
-	limit := max(fewSeries, (len(q.in.Timestamps)+len(q.in.Histograms))/minScrapes)
-	keys := make(map[wire.SeriesKey]struct{})
-	for i := range q.in.Series {
-		if keys[q.in.Series[i].Key] = struct{}{}; len(keys) > limit {
-			return false
-		}
-	}
-	return true
-}
-
 // group collects the samples of each series. A request may have it several times, also under labels that only become equal here.
 func (q *request) group() error {
 	type sender struct {
@@ -109,8 +90,9 @@ func (q *request) group() error {
 	return nil
 }
 
-// read compares all series with their stored samples, and keeps those within a margin (ms) of the request's.
-func (q *request) read(ctx context.Context, r Reader, tenant quorate.TenantID, margin int64) error {
+// read compares all series with their stored samples. It calls do for each, while the series has those
+// within a margin (ms) of the request's.
+func (q *request) read(ctx context.Context, r Reader, tenant quorate.TenantID, margin int64, do func(*series)) error {
 	if len(q.series) == 0 {
 		return nil
 	}
@@ -140,6 +122,10 @@ func (q *request) read(ctx context.Context, r Reader, tenant quorate.TenantID, m
 		if err := cmp.Or(set.Err(), ctx.Err()); err != nil {
 			return err
 		}
+		for _, s := range some {
+			do(s)
+			s.stored = nil
+		}
 	}
 	return nil
 }
@@ -150,11 +136,16 @@ func shifted(t, by int64) int64 {
 	return min(max(t, -far), far) + by
 }
 
-// judge decides about the samples at new times.
-func (q *request) judge() {
-	for _, s := range q.series {
-		s.judge(q.in, Rule{Complementary: q.in.Import != wire.ImportOfScrapes, Now: q.now})
+// judge decides about a series' samples at new times.
+func (q *request) judge(s *series) {
+	s.markNewestConflicts()
+	if len(s.stored) == 0 && s.senders == 1 && !s.repeatsATime() {
+		return
 	}
+	rule := Rule{Complementary: q.in.Import != wire.ImportOfScrapes, Now: q.now}
+	rule.Counter = HasCounterName(s.labels()) || s.rows[0].histogram
+	rule.Scraped = q.in.Import != wire.ImportOfStored && (rule.Counter || len(q.series) >= seriesOfAScrape)
+	s.judge(q.in, rule)
 }
 
 // each calls do for the rows that are not passed on.

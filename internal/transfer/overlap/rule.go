@@ -19,6 +19,8 @@ const (
 	ClockSkew = int64(time.Minute / time.Millisecond)
 	// minScrapes is the number of samples that it takes to show a steady interval.
 	minScrapes = 3
+	// manyScrapes is the number of stored samples that show an interval or a counter without the help of new ones.
+	manyScrapes = 8
 )
 
 // Sample is what a Rule knows of a sample. Times are in ms. The V of a histogram is its Level.
@@ -54,6 +56,9 @@ type Rule struct {
 	// Complementary means that one sender's samples may come in several parts, such as the readings of the full
 	// and of the half hours. Samples on a common grid are then joined, unless a counter would fall.
 	Complementary bool
+	// Scraped means that new samples which are too few to show an interval are a scraper's too. A history in
+	// order of time comes one scrape after the other.
+	Scraped bool
 	// Now (ms), unless 0, lets a scraper whose samples reach the present keep the time that follows.
 	Now int64
 }
@@ -137,13 +142,18 @@ func compare(have, incoming []Sample) *comparison {
 func (c *comparison) judge(r Rule) {
 	c.taken = make([]bool, len(c.others)+1)
 	ownSteady, othersSteady := c.own.isSteady(), c.others.isSteady()
-	c.counter = (ownSteady || othersSteady) && r.isCounter(c.own, c.others)
+	few := len(c.own) < minScrapes
+	c.counter = (ownSteady || othersSteady) && r.isCounter(c.own, c.others) || few && c.others.onlyRises()
+	leastRun, strays := minScrapes, 1
+	if few && r.Scraped {
+		ownSteady, leastRun, strays = true, manyScrapes, 0
+	}
 	if !ownSteady || !othersSteady {
 		return
 	}
 	for first, end := 0, 0; first < len(c.others); first = end {
 		end = c.endOfRun(first)
-		if end-first < minScrapes || !c.interleaves(first, end, r.Complementary) {
+		if end-first < leastRun || c.countForeign(first, end, r.Complementary) <= strays {
 			continue
 		}
 		c.twoScrapers = true
@@ -167,9 +177,9 @@ func (c *comparison) endOfRun(first int) (end int) {
 	return end
 }
 
-// interleaves reports whether own samples of another scraper lie within a run of others. A single one may be a stray.
-func (c *comparison) interleaves(first, end int, complementary bool) bool {
-	next, found := first+1, 0
+// countForeign counts the own samples within a run of others that cannot be of its scraper.
+func (c *comparison) countForeign(first, end int, complementary bool) (found int) {
+	next := first + 1
 	for n := c.own.search(c.others[first].T); n < len(c.own) && c.own[n].T < c.others[end-1].T; n++ {
 		for c.others[next].T <= c.own[n].T {
 			next++
@@ -178,7 +188,7 @@ func (c *comparison) interleaves(first, end int, complementary bool) bool {
 			found++
 		}
 	}
-	return found > 1
+	return found
 }
 
 // isForeign reports whether own sample n cannot be of the scraper whose neighbouring samples enclose it.

@@ -51,3 +51,9 @@ func (s scrapes) steps() (rises, dips int) {
 	}
 	return rises, dips
 }
+
+// onlyRises reports whether the values alone show a counter.
+func (s scrapes) onlyRises() bool {
+	rises, dips := s.steps()
+	return rises >= manyScrapes && dips == 0
+}

@@ -99,12 +99,7 @@ func (r *row) compare(in *wire.WriteRequest, stored chunkenc.Iterator, kind chun
 
 // judge marks the rows that must not join the stored samples, or those of the request's earlier senders.
 func (s *series) judge(in *wire.WriteRequest, rule Rule) {
-	s.markNewestConflicts()
-	if len(s.stored) == 0 && s.senders == 1 && !s.repeatsATime() {
-		return
-	}
 	s.decodeHistograms(in)
-	rule.Counter = HasCounterName(s.labels()) || s.rows[0].histogram
 	have := s.stored
 	for sender := range s.senders {
 		have = s.judgeSender(sender, rule, have)

@@ -1,0 +1,118 @@
+package overlap
+
+import (
+	"context"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/lookup"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// To compare a series costs about ten times as much as to store a sample. So lines are spared the comparison
+// where they cannot be a history that overlaps another scraper's samples.
+
+const (
+	// currentFor is the age up to which lines were just measured.
+	currentFor = 2 * time.Minute
+	// overlapFor is how long all lines of a tenant are compared after some have overlapped. The rest of
+	// that history may reach the present, or the other scraper's last sample.
+	overlapFor = time.Minute
+)
+
+// mayOverlap reports whether the samples of a request must be compared before they are stored.
+func (g *Guard) mayOverlap(ctx context.Context, tenant quorate.TenantID, q *request) bool {
+	switch {
+	case q.in.Import != wire.ImportOfLines, g.hasOverlapped(tenant, q.now):
+		return true
+	case q.oldest > q.now-currentFor.Milliseconds():
+		return q.in.Backfill && !q.isWide()
+	case !q.isWide():
+		return true
+	}
+	later, err := q.hasLaterSamples(ctx, g.Reader, tenant)
+	return later || err != nil // the comparison deals with the error
+}
+
+func (g *Guard) hasOverlapped(tenant quorate.TenantID, now int64) bool {
+	stored, _ := g.overlapped.Load(tenant)
+	at, ok := stored.(int64)
+	return ok && now-at < overlapFor.Milliseconds()
+}
+
+// noteOverlap remembers if the lines of a judged request have met another scraper's samples.
+func (g *Guard) noteOverlap(tenant quorate.TenantID, q *request) {
+	met := false
+	q.each(func(_ *series, r *row) { met = met || r.dropped == ledger.OtherScraper })
+	if met && q.in.Import == wire.ImportOfLines {
+		g.overlapped.Store(tenant, q.now)
+	}
+}
+
+// isWide reports whether the request has many series, with too few samples of each to show an interval.
+func (q *request) isWide() bool {
+	limit := max(fewSeries, (len(q.in.Timestamps)+len(q.in.Histograms))/minScrapes)
+	keys := make(map[wire.SeriesKey]struct{})
+	for i := range q.in.Series {
+		if keys[q.in.Series[i].Key] = struct{}{}; len(keys) > limit {
+			return true
+		}
+	}
+	return false
+}
+
+// hasLaterSamples reports whether one of the request's metrics has samples that follow its oldest one, and may be
+// neighbours of its own. A history in order of time finds none, unless somebody else has written there.
+func (q *request) hasLaterSamples(ctx context.Context, r Reader, tenant quorate.TenantID) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, q.timeout())
+	defer cancel()
+	matchers, err := q.metrics().Matchers()
+	if err != nil || len(matchers) == 0 {
+		return false, err
+	}
+	mint, maxt := shifted(q.oldest, 1), shifted(q.newest, LongestInterval)
+	querier, err := r.Querier(ctx, tenant, mint, maxt)
+	if err != nil {
+		return false, err
+	}
+	defer querier.Close() //nolint:errcheck // only read from
+	var it chunkenc.Iterator
+	set := querier.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt}, matchers...)
+	for set.Next() {
+		it = set.At().Iterator(it)
+		if it.Seek(mint) != chunkenc.ValNone && it.AtT() <= maxt {
+			return true, nil
+		}
+		if err := it.Err(); err != nil {
+			return false, err
+		}
+	}
+	return false, set.Err()
+}
+
+// metrics returns a series without further labels for each metric of the request.
+func (q *request) metrics() lookup.Series {
+	metrics := lookup.Series{}
+	var canonical, name []byte
+	for i := range q.in.Series {
+		var err error
+		if canonical, err = q.in.Labels.CanonicalLabels(canonical[:0], i); err != nil {
+			continue // the Appender rejects the series
+		}
+		for it := wire.IterLabels(canonical); it.Next(); {
+			if string(it.Name()) != labels.MetricName {
+				continue
+			}
+			name = wire.AppendLabel(name[:0], labels.MetricName, string(it.Value()))
+			if metrics[string(name)] == nil {
+				metrics.Add(name, i)
+			}
+		}
+	}
+	return metrics
+}
