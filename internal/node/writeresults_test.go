@@ -70,16 +70,29 @@ func BenchmarkWriteResults(b *testing.B) {
 
 func TestWritesThatKeepBeingDeniedAreInTheStatus(t *testing.T) {
 	t.Parallel()
-	var clock testserver.Clock
-	settings := testserver.Settings(t.TempDir())
-	settings.Access.Required = true
-	n := startNodeAt(t, settings, clock.Now)
-	for range 3 {
-		clock.Move(16 * time.Second)
-		status, text := n.client().Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: clock.Now().UnixMilli()})
-		require.Equal(t, http.StatusUnauthorized, status, text)
+	for name, c := range map[string]struct {
+		needsToken bool
+		path       string
+		want       int
+	}{
+		"without a token":   {true, "/api/v1/write", http.StatusUnauthorized},
+		"an unknown tenant": {false, "/api/v1/write", http.StatusNotFound},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var clock testserver.Clock
+			settings := testserver.Settings(t.TempDir())
+			settings.Access.Required, settings.MultiTenancy.CreateTenants = c.needsToken, false
+			n := startNodeAt(t, settings, clock.Now)
+			for range 3 {
+				clock.Move(16 * time.Second)
+				series := []prompb.TimeSeries{{Labels: []prompb.Label{{Name: "__name__", Value: "m"}}, Samples: []prompb.Sample{{Timestamp: clock.Now().UnixMilli()}}}}
+				status, text := n.client().Send(t, c.path, series, tenantHeader, "shop", quorate.RemoteWriteVersionHeader, "0.1.0")
+				require.Equal(t, c.want, status, text)
+			}
+			n.awaitAdminText(t, "problems", fmt.Sprint("Writes keep getting a ", c.want))
+		})
 	}
-	n.awaitAdminText(t, "problems", "Writes keep getting a 401")
 }
 
 func TestPrometheusIsNotHeldWithoutAMajority(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Denial describes the writes of one client that get a 401 or 403 from a node.
+// Denial describes the writes of one client that get a 401, 403 or 404 from a node.
 type Denial struct {
 	// Client is its address. It is zero for the clients that the node does not tell apart.
 	Client netip.Addr `json:"client,omitzero"`
@@ -25,13 +25,14 @@ const namedClients = 5
 
 // denials adds a problem for each status that some client's writes keep getting.
 func (f *finder) denials() {
-	for status, todo := range map[int]string{
-		http.StatusUnauthorized: "Give the sender a valid token or password, and the tenant's header if that is required.",
-		http.StatusForbidden:    "Give the sender a token with the scope write for its tenant, and check http.allowed_hosts.",
+	for status, remedy := range map[int]struct{ todo, command string }{
+		http.StatusUnauthorized: {"Give the sender a valid token or password, and the tenant's header if that is required.", "quorate ctl tokens list"},
+		http.StatusForbidden:    {"Give the sender a token with the scope write for its tenant, and check http.allowed_hosts.", "quorate ctl tokens list"},
+		http.StatusNotFound:     {"Correct the sender's URL or tenant, or create or recover that tenant.", "quorate ctl tenants list"},
 	} {
 		p := Problem{
 			ID: fmt.Sprintf("denied/%d", status), Level: Attention, What: fmt.Sprintf("Writes keep getting a %d (%s)", status, http.StatusText(status)),
-			Todo: todo + " The sender's log has the reason. Stop a sender that should not write.", Command: "quorate ctl tokens list", Since: f.Now,
+			Todo: remedy.todo + " The sender's log has the reason. Stop a sender that should not write.", Command: remedy.command, Since: f.Now,
 		}
 		var clients []string
 		for client, d := range f.deniedClients(status) {

@@ -40,7 +40,7 @@ type Report struct {
 	Pairs map[quorate.TenantID]PairWarning `json:"pairs,omitempty"`
 	// Tokens is the tokens file that is in effect.
 	Tokens TokensFile `json:"tokens,omitzero"`
-	// Denied are the clients whose writes have lately got a 401 or 403.
+	// Denied are the clients whose writes have lately got a 401, 403 or 404.
 	Denied []Denial `json:"denied,omitempty"`
 	// Unserved are samples on the node's disk that no query finds.
 	Unserved *Unserved `json:"unserved,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -11,7 +12,7 @@ import (
 // maxDeniedClients is the number of clients and statuses that are told apart. Further ones share an entry.
 const maxDeniedClients = 100
 
-// Denial describes the writes of one client that get a 401 or 403. It has no text of the client, who may be anybody.
+// Denial describes the writes of one client that get a 401, 403 or 404. It has no text of the client, who may be anybody.
 type Denial struct {
 	// Client is its address. It is zero for the clients that are not told apart.
 	Client netip.Addr
@@ -33,9 +34,9 @@ type denied struct {
 	status int
 }
 
-// Note notes the status that a write from an address (host:port) has got. It ignores all but 401 and 403.
+// Note notes the status that a write from an address (host:port) has got. It ignores all but 401, 403 and 404.
 func (d *Denials) Note(now time.Time, address string, status int) {
-	if status != http.StatusUnauthorized && status != http.StatusForbidden {
+	if !slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, status) {
 		return
 	}
 	from, _ := netip.ParseAddrPort(address) // zero if it is unknown
