@@ -34,23 +34,15 @@ groups:
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesetswithoutleader
 
   - alert: QuorateWritesFailing
-    # The standby of a healthy HA pair gets 503 between the elected server's scrapes, and so does a tenant over its rate.
-    # The second half is for nodes of 0.5.0 and earlier, which do not count by protocol.
+    # A tenant over its rate gets 503 on purpose.
     expr: |
       sum by (cluster, protocol) (rate(quorate_write_requests_total{result="failed"}[5m]))
         / sum by (cluster, protocol) (rate(quorate_write_requests_total{result!="deferred"}[5m])) > 0.05
-      or
-      sum by (cluster) ((rate(quorate_remote_write_requests_total{code=~"5.."}[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
-          or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", ""))
-          unless on (cluster, instance) quorate_write_requests_total)
-        / sum by (cluster) ((rate(quorate_remote_write_requests_total[5m]) or -rate(quorate_remote_write_standby_requests_total[5m])
-          or label_replace(-rate(quorate_remote_write_throttled_requests_total[5m]), "code", "throttled", "", ""))
-          unless on (cluster, instance) quorate_write_requests_total) > 0.05
     for: 5m
     labels: {severity: critical}
     annotations:
       summary: Writes fail.
-      description: "{{ $value | humanizePercentage }} of the {{ or $labels.protocol \"write\" }} requests fail. Senders keep their samples and retry, but only for a while."
+      description: "{{ $value | humanizePercentage }} of the {{ $labels.protocol }} requests fail. Senders keep their samples and retry, but only for a while."
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesfailing
 
   - alert: QuorateQueriesFailing

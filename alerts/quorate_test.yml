@@ -87,24 +87,21 @@ tests:
         summary: Some shards have no quorum.
         description: "ReplicaSets without a leader: 2. Their samples are neither stored nor readable."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratesetswithoutleader
-# A tenth of the requests fails, for lack of the metadata leader. The waits of a standby do not count.
+# A tenth of the requests fails. The waits of a tenant over its rate do not count.
 - name: QuorateWritesFailing
   interval: 1m
   input_series:
-  - {series: 'quorate_remote_write_requests_total{instance="a", code="204"}', values: '0+90x15'}
-  - {series: 'quorate_remote_write_requests_total{instance="a", code="503"}', values: '0+410x15'}
-  - {series: 'quorate_pairs_deferred_requests_total{instance="a"}', values: '0+410x15'}
-  - {series: 'quorate_remote_write_standby_requests_total{instance="a"}', values: '0+200x15'}
-  - {series: 'quorate_remote_write_throttled_requests_total{instance="a"}', values: '0+200x15'}
-  - {series: 'quorate_write_requests_total{instance="upgraded", protocol="remote_write", result="accepted"}', values: '0+90x15'}
+  - {series: 'quorate_write_requests_total{instance="a", protocol="remote_write", result="accepted"}', values: '0+90x15'}
+  - {series: 'quorate_write_requests_total{instance="a", protocol="remote_write", result="failed"}', values: '0+10x15'}
+  - {series: 'quorate_write_requests_total{instance="a", protocol="remote_write", result="deferred"}', values: '0+400x15'}
   alert_rule_test:
   - alertname: QuorateWritesFailing
     eval_time: 15m
     exp_alerts:
-    - exp_labels: {severity: critical}
+    - exp_labels: {severity: critical, protocol: remote_write}
       exp_annotations:
         summary: Writes fail.
-        description: "10% of the write requests fail. Senders keep their samples and retry, but only for a while."
+        description: "10% of the remote_write requests fail. Senders keep their samples and retry, but only for a while."
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/runbook.md#quoratewritesfailing
 # Half of the few OTLP requests fail, beside many good remote writes. Deferred requests and a single failed import do not count.
 - name: QuorateWritesFailing for one protocol

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -25,53 +24,43 @@ remote_write:
 - url: http://{{.Quorate}}/api/v1/write
 `
 
-// droppedQueue is what Prometheus logs when it reshards, and gives up on a batch at its flush deadline.
-var droppedQueue = regexp.MustCompile(`msg="non-recoverable error".* err="context canceled"`)
-
 // Two Prometheus servers with default settings write to different nodes. They hold no election
 // while both run. Then each is killed in turn. The limits are those of docs/ha-deduplication.md.
-// It takes a quarter of an hour: make ha-pair.
+// It takes about 20 minutes: make ha-pair.
 func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		targets    int
 		delay, gap time.Duration
-		// gapAfterDrop replaces gap if a standby has dropped its queue. With many targets, the
-		// failover comes before the flush deadline.
-		gapAfterDrop time.Duration
 	}{
-		"one target": {1, 90 * time.Second, 70 * time.Second, 90 * time.Second},
-		"60 targets": {60, 45 * time.Second, 130 * time.Second, 130 * time.Second},
+		"one target": {1, 150 * time.Second, 105 * time.Second},
+		"60 targets": {60, 45 * time.Second, 105 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, shop := startCluster(t, 3, "log: {level: warn}\n"), startShop(t)
-			c.deduplicate(t)
+			c.awaitDeduplication(t)
 			servers := map[string]*realPrometheus{}
 			for i, replica := range []string{"a", "b"} {
 				servers[replica] = newPrometheus(t, prometheusConfig{
 					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: c.nodes[i].address, Shop: shop.address, Replica: replica,
 				})
 			}
-			let(t, time.Minute) // scrapes before the elected server's first have no copy, and are stored too
-			start, gap := time.Now(), tc.gap
-			let(t, 5*time.Minute)
+			let(t, 2*time.Minute) // the first scrapes of a series may be stored from both servers
+			start := time.Now()
+			let(t, 4*time.Minute)
 			for round, elected := 1, c.electedPrometheus(t, ""); round <= 2; round++ {
 				c.expectElections(t, round)
 				servers[elected].kill(t)
 				t.Logf("%s is killed; newer samples can be queried after %v", elected, c.awaitNewerScrape(t, tc.delay))
+				let(t, 2*time.Minute) // until every series has failed over
 				next := c.electedPrometheus(t, elected)
-				if droppedQueue.Match(servers[next].log(t)) {
-					t.Logf("%s has dropped its queue while it waited", next)
-					gap = tc.gapAfterDrop
-				}
 				servers[elected].start(t)
 				elected = next
 				let(t, 150*time.Second)
 			}
 			c.expectElections(t, 3)
-			c.expectNoPairWarning(t)
-			c.expectGaps(t, servers, tc.targets, start, 2, gap)
+			c.expectGaps(t, servers, tc.targets, start, 2, tc.gap)
 		})
 	}
 }

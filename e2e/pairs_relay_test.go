@@ -3,36 +3,34 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/testing/testport"
 )
 
-// Two Prometheus servers write to a vmagent with one queue, so a 503 for one holds up the other.
-// The elected one is killed after four of ten minutes, and returns after the failover. The vmagent
+// Two Prometheus servers write to a vmagent with one queue, so a 503 for one would hold up the other.
+// The elected one is killed after three of ten minutes, and returns after the failover. The vmagent
 // also scrapes a target each second: the age of that series is the lag of its queue. It runs with
 // make ha-pair.
 func TestAPairWithDefaultIntervalsKeepsUpBehindAVmagent(t *testing.T) {
 	t.Parallel()
-	const maxLag = 25 * time.Second // an election, and vmagent's backoff of 2, 4 and 8 s
+	const maxLag = 10 * time.Second // no request waits
 	for name, tc := range map[string]struct {
 		targets int
 		gap     time.Duration // by docs/ha-deduplication.md
 	}{
-		"one target": {1, 135 * time.Second},
-		"60 targets": {60, 150 * time.Second},
+		"one target": {1, 105 * time.Second},
+		"60 targets": {60, 105 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, shop := startCluster(t, 3, "log: {level: warn}\n"), startShop(t)
-			c.deduplicate(t)
+			c.awaitDeduplication(t)
 			relay := startRelay(t, c.nodes[0].url("/api/v1/write"), shop.address)
 			servers := map[string]*realPrometheus{}
 			for _, replica := range []string{"a", "b"} {
@@ -40,7 +38,7 @@ func TestAPairWithDefaultIntervalsKeepsUpBehindAVmagent(t *testing.T) {
 					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: relay, Shop: shop.address, Replica: replica,
 				})
 			}
-			let(t, time.Minute) // scrapes before the elected server's first have no copy, and are stored too
+			let(t, 2*time.Minute) // the first scrapes of a series may be stored from both servers
 			start := time.Now()
 			watch := func(phase string, d time.Duration, elections int) {
 				lags := c.relayLags(t, d)
@@ -49,12 +47,11 @@ func TestAPairWithDefaultIntervalsKeepsUpBehindAVmagent(t *testing.T) {
 					t.Errorf("want at most %v", maxLag)
 				}
 				c.expectElections(t, elections)
-				c.expectNoPairWarning(t)
 			}
-			watch("with both servers", 4*time.Minute, 1)
+			watch("with both servers", 3*time.Minute, 1)
 			elected := servers[c.electedPrometheus(t, "")]
 			elected.kill(t)
-			watch("through the failover", 3*time.Minute, 2)
+			watch("through the failover", 4*time.Minute, 2)
 			elected.start(t)
 			watch("after the restart", 3*time.Minute, 2)
 			c.expectGaps(t, servers, tc.targets, start, 1, tc.gap)
@@ -87,16 +84,4 @@ func (c *cluster) relayLags(t *testing.T, d time.Duration) (lags []time.Duration
 	}
 	slices.Sort(lags)
 	return lags
-}
-
-// expectNoPairWarning checks that HA deduplication has reported nothing in the last five minutes.
-func (c *cluster) expectNoPairWarning(t *testing.T) {
-	t.Helper()
-	var problems json.RawMessage
-	if err := c.nodes[2].adminData(t, "problems", &problems); err != nil {
-		t.Fatal(err)
-	}
-	if strings.Contains(string(problems), "HA deduplication") {
-		t.Errorf("a sound pair is reported: %s", problems)
-	}
 }

@@ -16,7 +16,7 @@ import (
 func TestAPairOfPrometheusServersIsStoredOnce(t *testing.T) {
 	const failover = 10 * time.Second
 	c := startCluster(t, 3, "log: {level: warn}\n")
-	c.deduplicate(t, "ha_tracker_failover_timeout="+failover.String())
+	c.limit(t, "ha_tracker_failover_timeout="+failover.String())
 	shop := startShop(t)
 	servers := map[string]*realPrometheus{}
 	for i, replica := range []string{"a", "b"} {
@@ -45,10 +45,17 @@ func TestAPairOfPrometheusServersIsStoredOnce(t *testing.T) {
 	t.Logf("%d failovers, the longest gap is %v", rounds, longest)
 }
 
-// deduplicate turns HA deduplication on, with further limits.
-func (c *cluster) deduplicate(t *testing.T, limits ...string) {
+// awaitDeduplication waits until a new cluster has the newest format, which turns HA deduplication on.
+func (c *cluster) awaitDeduplication(t *testing.T) {
 	t.Helper()
-	args := append([]string{"ctl", "tenants", "limits", "--url=http://" + c.nodes[0].admin, "--all", "accept_ha_samples=true"}, limits...)
+	c.awaitFormat(t, c.nodes[0].format(t).Newest)
+}
+
+// limit sets a limit of all tenants.
+func (c *cluster) limit(t *testing.T, limit string) {
+	t.Helper()
+	c.awaitDeduplication(t)
+	args := []string{"ctl", "tenants", "limits", "--url=http://" + c.nodes[0].admin, "--all", limit}
 	testwait.Until(t, "the option to be set", every(time.Second, func() error { // once the nodes have agreed on the newest format
 		r := runTool(t, c.nodes[0].dir, c.nodes[0].binary, args...)
 		if r.code != 0 {

@@ -2,214 +2,391 @@ package remote
 
 import (
 	"cmp"
-	"math"
+	"context"
+	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+	"github.com/prometheus/prometheus/model/value"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
 
-// claims is the state of HA deduplication for the current part of a request.
+// A series with both HA labels is withheld when the Appender asks for its labels, and stored in a second
+// step under another key. So its own key never gets a route, the Appender asks at every request, and
+// the series without these labels cost nothing more.
+
+// claims has the withheld series of the current part.
 type claims struct {
-	haclaim.Request
-	// of has the position in Claims for each series, or unclaimed, relabelledAway or foreignSeries.
-	of []int32
-	// missing has the times of the samples whose copy a lookup has not found, by series.
-	missing map[int][]int64
+	// enabled means that series are withheld, and any that the request had some.
+	enabled, any bool
+
+	mu       sync.Mutex // guards what follows while the Appender runs
+	withheld []withheld
+	// positions has the position in withheld, from 1, for each series of the part. It is empty without any.
+	positions []int32
+	labels    []byte
+	// last is the server of the last series.
+	last server
+	// bytes is the memory that the part needs, and paid what the request has been charged.
+	bytes, paid int64
+
+	// The rest is the memory of a deduplication. series are those of its haclaim.Request, which share samples, and
+	// claimed has the row of each sample. groups finds a position in series by the hashes of labels and server.
+	series  []haclaim.Series
+	samples []haclaim.Sample
+	claimed []claimedRow
+	groups  map[uint64]int32
 }
 
-const (
-	unclaimed      = haclaim.Unclaimed
-	relabelledAway = -2
-	foreignSeries  = -3
-	// lookupBytes limits the labels of one lookup.
-	lookupBytes = 1 << 20
-)
+// withheld is a series of the request that names a server of an HA cluster.
+type withheld struct {
+	server
 
+	series int
+	// labels are the canonical ones under which it is stored. ownLabel means that they include the replica label.
+	labels   []byte
+	ownLabel bool
+	// claim is the position of its last haclaim.Series.
+	claim int
+}
+
+// server has the values of a series' HA labels. up means that its metric is up.
+type server struct {
+	cluster, replica string
+	up               bool
+}
+
+// reset prepares the claims for the next part.
 func (c *claims) reset() {
-	clear(c.Claims)
-	dropOutsized(&c.Claims, maxServers)
-	dropOutsized(&c.Examples, keepExamples)
-	*c = claims{Request: haclaim.Request{Claims: c.Claims[:0], Examples: c.Examples[:0]}, of: c.of[:0]}
+	const keepSeries, keepBytes = 16 << 10, 4 << 20
+	clear(c.withheld)
+	c.withheld, c.positions, c.labels, c.bytes = c.withheld[:0], c.positions[:0], c.labels[:0], 0
+	dropOutsized(&c.withheld, keepSeries)
+	dropOutsized(&c.positions, keepSeries)
+	dropOutsized(&c.labels, keepBytes)
+	if len(c.series) > keepSeries {
+		c.groups = nil
+	}
+	clear(c.series)
+	clear(c.samples)
+	clear(c.groups)
+	c.series, c.samples, c.claimed = c.series[:0], c.samples[:0], c.claimed[:0]
+	dropOutsized(&c.series, keepSeries)
+	dropOutsized(&c.samples, keepSeries)
+	dropOutsized(&c.claimed, keepSeries)
 }
 
-// stored tells the judge that samples of the part are stored.
-func (c *claims) stored() {
-	for i := range c.Claims {
-		if tell := c.Claims[i].Verdict.Stored; tell != nil {
-			tell()
+// serverOf copies the values of a series' HA labels, unless they are those of the series before.
+func (c *claims) serverOf(cluster, replica []byte) server {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last.cluster != string(cluster) || c.last.replica != string(replica) {
+		c.last = server{cluster: string(cluster), replica: string(replica)}
+	}
+	return c.last
+}
+
+// withhold notes series i with its stored labels. It returns wire.ErrWithheld, or errNoBudget.
+func (q *request) withhold(i int, from server, labels []byte) error {
+	const seriesBytes, rowBytes, payAhead = 512, 128, 64 << 10
+	c := &q.claims
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.positions) == 0 {
+		c.positions = append(c.positions, make([]int32, len(q.Series))...)
+	}
+	if c.positions[i] != 0 {
+		return wire.ErrWithheld
+	}
+	c.bytes += int64(labelCopies*len(labels) + seriesBytes + rowBytes*q.seriesRows(i))
+	if missing := c.bytes - c.paid; missing > 0 && q.held != nil {
+		if !q.held.take(missing + payAhead) {
+			return errNoBudget
+		}
+		c.paid += missing + payAhead
+	}
+	start := len(c.labels)
+	c.labels = append(c.labels, labels...) // if they move, earlier ones stay in the old memory
+	c.withheld = append(c.withheld, withheld{server: from, series: i, labels: slices.Clip(c.labels[start:])})
+	c.positions[i], c.any = int32(len(c.withheld)), true
+	return wire.ErrWithheld
+}
+
+// deduplication stores the withheld series of a part.
+type deduplication struct {
+	*request
+
+	asked   haclaim.Request
+	handler *Handler
+	// result counts the dropped rows too: for the sender, they are written.
+	result       wire.WriteResult
+	dropped      int
+	firstDropped span
+	// deferred is set if the sender must send some samples again.
+	deferred error
+}
+
+var errNoRoomToCompare = quorate.Errorf(quorate.Unavailable,
+	"a node has no memory to keep the samples of an HA standby until the other server's arrive; raise memory_bytes")
+
+// claimedRow is a float or a histogram of a withheld series.
+type claimedRow struct {
+	time int64
+	// group numbers the pairs of a stored series and a server. withheld is a position in claims.withheld.
+	group, withheld int32
+	at              uint32
+	histogram, done bool
+}
+
+// waitForWrite is the pause before samples are judged again that wait for another server's write.
+const waitForWrite = 100 * time.Millisecond
+
+// deduplicate stores the withheld series, except the samples that are copies of another server's.
+func (h *Handler) deduplicate(ctx context.Context, tenant quorate.TenantID, q *request) (wire.WriteResult, error) {
+	h.ownLabels.find(tenant, q)
+	d := deduplication{request: q, handler: h, asked: haclaim.Request{Tenant: tenant, Options: q.options.Pairs, Import: q.imported, ID: rand.Uint64()}}
+	d.gather()
+	defer d.countDropped()
+	var rejection error
+	for ; ; d.asked.Round++ {
+		if err := h.config.Deduplicator.Decide(ctx, &d.asked); err != nil {
+			return d.result, err
+		}
+		if err := d.storeRescued(ctx); err != nil && kindOf(err) != quorate.Invalid {
+			return d.result, err
+		}
+		err := d.storeDecided(ctx)
+		if err != nil && kindOf(err) != quorate.Invalid {
+			return d.result, err
+		}
+		rejection = cmp.Or(rejection, err)
+		if !slices.ContainsFunc(d.claims.claimed, func(r claimedRow) bool { return !r.done }) {
+			return d.result, cmp.Or(d.deferred, rejection)
+		}
+		if d.asked.Round > 0 && waiting.For(ctx, waitForWrite) != nil {
+			return d.result, quorate.Errorf(quorate.Unavailable, "another server's samples of the same HA series and time are being stored")
 		}
 	}
 }
 
-// eachTime visits the times of the samples of series i.
-func (q *request) eachTime(i int, visit func(int64)) {
-	var before wire.RequestSeries
-	if i > 0 {
-		before = q.Series[i-1]
+// gather makes one haclaim.Series of all that a server has sent of a series. Prometheus sends each sample as a series of its own.
+func (d *deduplication) gather() {
+	c := &d.claims
+	if c.groups == nil {
+		c.groups = make(map[uint64]int32)
 	}
-	for _, t := range q.Timestamps[before.FloatEnd:q.Series[i].FloatEnd] {
-		visit(t)
-	}
-	for r := before.HistogramEnd; r < q.Series[i].HistogramEnd; r++ {
-		visit(q.Histograms[r].Timestamp)
-	}
-}
-
-// deduplicate gets a verdict on all series that name a server of an HA cluster.
-func (s *screen) deduplicate(now time.Time) {
-	c, config := &s.claims, &s.handler.config
-	c.Tenant, c.Options, c.Import = s.tenant, s.options.Pairs, s.imported
-	c.Forwarded, c.Connection, c.Labels = s.Forwarded, haclaim.ConnectionOf(s.ctx), labelsOnDemand{s.request}
-	s.gather(now.Add(time.Duration(c.Options.Failover)).UnixMilli())
-	switch {
-	case config.Deduplicator != nil:
-		config.Deduplicator.Decide(s.ctx, &c.Request)
-		s.resolveDoubts()
-		s.warning = cmp.Or(s.warning, c.Warning)
-	case config.Turn != nil:
-		for i := range c.Claims {
-			s.askTurn(&c.Claims[i])
+	for i := range c.withheld {
+		w := &c.withheld[i]
+		hash := wire.ShardHash(d.asked.Tenant, w.labels)
+		key := hash ^ xxhash.Sum64String(w.replica)
+		group, known := c.groups[key]
+		if !known {
+			group = int32(len(c.series))
+			c.groups[key] = group
+			c.series = append(c.series, haclaim.Series{Labels: w.labels, Hash: hash, Cluster: d.electionOf(w.cluster), Replica: w.replica, Up: w.up})
+		}
+		w.claim = int(group)
+		from, to := d.RowsOf(w.series)
+		for at := from.FloatEnd; at < to.FloatEnd; at++ {
+			c.claimed = append(c.claimed, claimedRow{time: d.Timestamps[at], group: group, withheld: int32(i), at: at})
+		}
+		for at := from.HistogramEnd; at < to.HistogramEnd; at++ {
+			c.claimed = append(c.claimed, claimedRow{time: d.Histograms[at].Timestamp, group: group, withheld: int32(i), at: at, histogram: true})
 		}
 	}
+	slices.SortStableFunc(c.claimed, func(a, b claimedRow) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.time, b.time)) })
+	d.deal()
+	d.asked.Series = c.series
 }
 
-// gather groups the series into claims, and picks the examples. Samples after the horizon (ms) are early.
-func (s *screen) gather(horizon int64) {
-	c, positions := &s.claims, make(map[server]int32)
-	var last *server
-	var at int32
-	mask, info := exampleMask(len(s.Series)), -1
-	for i := range s.Series {
-		f := s.factOf(i)
-		isExample := f.traits.Up || s.Series[i].Key.Lo&mask == 0
+// deal gives each series its samples. Those after a long pause get a series of their own.
+func (d *deduplication) deal() {
+	c := &d.claims
+	c.samples = slices.Grow(c.samples, len(c.claimed))[:len(c.claimed)]
+	start, target := 0, 0
+	for i, r := range c.claimed {
 		switch {
-		case f.foreign:
-			c.of = append(c.of, foreignSeries)
-			continue
-		case f.dropped:
-			c.of = append(c.of, relabelledAway)
-			continue
-		case f.server == nil:
-			c.of = append(c.of, unclaimed)
-			if isExample {
-				s.addExample(haclaim.Example{Series: i, Traits: f.traits})
-			}
-			continue
-		case f.server != last:
-			var known bool
-			if at, known = positions[*f.server]; !known {
-				at = int32(len(c.Claims))
-				positions[*f.server] = at
-				c.Claims = append(c.Claims, haclaim.Claim{Cluster: s.electionOf(f.server.pair), Replica: f.server.replica, Oldest: math.MaxInt64, Newest: haclaim.None, Early: haclaim.None})
-			}
-			last = f.server
+		case i == 0 || r.group != c.claimed[i-1].group:
+			start, target = i, int(r.group)
+		case uint64(r.time-c.claimed[i-1].time) > haclaim.MaxDistance:
+			start, target = i, len(c.series)
+			c.series = append(c.series, c.series[r.group])
 		}
-		c.of = append(c.of, at)
-		claim := &c.Claims[at]
-		claim.Series++
-		claim.Up = claim.Up || f.traits.Up
-		if f.info {
-			info = i
-		} else if isExample {
-			s.addExample(haclaim.Example{Series: i, Traits: f.traits})
-		}
-		s.eachTime(i, func(t int64) {
-			claim.Oldest = min(claim.Oldest, t)
-			switch {
-			case s.outOfBounds(t):
-			case t > horizon:
-				claim.Early = max(claim.Early, t)
-			default:
-				claim.Newest = max(claim.Newest, t)
-			}
-		})
-	}
-	if info >= 0 {
-		s.checkResource(info)
+		c.samples[i] = d.sampleOf(r)
+		c.series[target].Samples = c.samples[start : i+1 : i+1]
+		c.withheld[r.withheld].claim = target
 	}
 }
 
-// askTurn gets a claim's verdict from Config.Turn.
-func (s *screen) askTurn(c *haclaim.Claim) {
-	keeps, err := s.handler.config.Turn(s.ctx, Server{Tenant: s.tenant, Pair: c.Cluster, Replica: c.Replica, Options: s.options.Pairs, Newest: s.request.newest()})
-	c.Verdict = haclaim.Verdict{Err: err, Fate: func(t int64) haclaim.Fate {
-		if keeps == nil || keeps(t) {
-			return haclaim.Store
-		}
-		return haclaim.Drop
-	}}
+func (d *deduplication) sampleOf(r claimedRow) haclaim.Sample {
+	if r.histogram {
+		h := &d.Histograms[r.at]
+		return haclaim.Sample{Time: r.time, Start: h.StartTimestamp, Histogram: h.Encoded, Stale: isStaleHistogram(h.Encoded)}
+	}
+	x := haclaim.Sample{Time: r.time, Value: d.Values[r.at], Stale: value.IsStaleNaN(d.Values[r.at])}
+	if len(d.StartTimestamps) > 0 {
+		x.Start = d.StartTimestamps[r.at]
+	}
+	return x
 }
 
-// resolveDoubts looks up the samples that the verdicts leave open.
-func (s *screen) resolveDoubts() {
-	if !slices.ContainsFunc(s.claims.Claims, func(c haclaim.Claim) bool { return c.Verdict.Fate != nil }) {
+// isStaleHistogram reports whether a histogram that the parser has encoded is a staleness marker.
+func isStaleHistogram(encoded []byte) bool {
+	const maxMarkerBytes = 48 // a marker has no buckets
+	if len(encoded) > maxMarkerBytes {
+		return false
+	}
+	h, fh, _ := wire.DecodeHistogram(encoded)
+	return h != nil && value.IsStaleNaN(h.Sum) || fh != nil && value.IsStaleNaN(fh.Sum)
+}
+
+// storeDecided carries out the fates that the last round has set.
+func (d *deduplication) storeDecided(ctx context.Context) error {
+	floats, histograms := slices.Repeat([]bool{true}, len(d.Timestamps)), slices.Repeat([]bool{true}, len(d.Histograms))
+	storing := make([]bool, len(d.asked.Series))
+	for i := range d.claims.claimed {
+		r := &d.claims.claimed[i]
+		if r.done || d.claims.samples[i].Fate == haclaim.Undecided {
+			continue
+		}
+		r.done = true
+		if d.claims.samples[i].Fate != haclaim.Store {
+			d.leaveOut(r, d.claims.samples[i].Fate)
+			continue
+		}
+		storing[d.claims.withheld[r.withheld].claim] = true
+		if r.histogram {
+			histograms[r.at] = false
+		} else {
+			floats[r.at] = false
+		}
+	}
+	exemplars := d.dropExemplars(storing)
+	if !slices.Contains(storing, true) && !slices.Contains(exemplars, false) {
+		return nil
+	}
+	out := d.Without(floats, histograms, exemplars)
+	out.Labels, out.Metadata = releasedLabels{&d.claims}, nil
+	for i := range d.claims.withheld {
+		w := &d.claims.withheld[i]
+		out.Series[w.series].Key = d.keyOf(w)
+	}
+	result, err := d.handler.appendPart(ctx, d.asked.Tenant, d.request, out)
+	d.result.Add(result)
+	if result.Floats+result.Histograms > 0 {
+		d.handler.config.Deduplicator.Stored(&d.asked)
+	}
+	return err
+}
+
+// dropExemplars marks the exemplars that this round does not store. The first round stores all but a standby's.
+func (d *deduplication) dropExemplars(storing []bool) []bool {
+	marks := slices.Repeat([]bool{true}, len(d.Exemplars))
+	if d.asked.Round > 0 || len(marks) == 0 {
+		return marks
+	}
+	for i := range d.claims.withheld {
+		w := &d.claims.withheld[i]
+		from, to := d.RowsOf(w.series)
+		if d.asked.Series[w.claim].Standby && !storing[w.claim] && !d.imported {
+			d.result.Exemplars += int(to.ExemplarEnd - from.ExemplarEnd)
+		} else {
+			clear(marks[from.ExemplarEnd:to.ExemplarEnd])
+		}
+	}
+	return marks
+}
+
+// leaveOut counts a sample that is dropped or deferred.
+func (d *deduplication) leaveOut(r *claimedRow, fate haclaim.Fate) {
+	if fate == haclaim.Defer {
+		d.deferred = errNoRoomToCompare
 		return
 	}
-	var doubts []haclaim.Doubt
-	var series []int
-	size := 0
-	for i, at := range s.claims.of {
-		if at < 0 {
+	if d.dropped == 0 {
+		d.firstDropped = d.messages[d.claims.withheld[r.withheld].series]
+	}
+	d.dropped++
+	if r.histogram {
+		d.result.Histograms++
+	} else {
+		d.result.Floats++
+	}
+}
+
+// countDropped counts the dropped samples, which take nothing of the tenant's rate.
+func (d *deduplication) countDropped() {
+	if d.dropped == 0 {
+		return
+	}
+	d.tally.Add(ledger.Standby, d.dropped, func() string { return "series " + d.describe(d.firstDropped) })
+	d.handler.metrics.leftOut.Add(float64(d.dropped))
+	if d.admitted == liveAccount {
+		d.handler.rates.Refund(d.tenantName, d.options, d.dropped)
+	}
+}
+
+// storeRescued stores the samples that a standby has sent in earlier requests. Those have counted them.
+func (d *deduplication) storeRescued(ctx context.Context) error {
+	out, stored := wire.WriteRequest{Backfill: d.Backfill, Forwarded: d.Forwarded, Tally: new(ledger.Tally)}, rescuedLabels(nil)
+	for i := range d.claims.withheld {
+		w := &d.claims.withheld[i]
+		claim := &d.asked.Series[w.claim]
+		if len(claim.Rescued) == 0 {
 			continue
 		}
-		claim := &s.claims.Claims[at]
-		if claim.Verdict.Fate == nil || claim.Verdict.Err != nil {
-			continue
-		}
-		var times []int64
-		s.eachTime(i, func(t int64) {
-			if claim.Verdict.Fate(t) == haclaim.LookUp && !s.outOfBounds(t) {
-				times = append(times, t)
+		for _, x := range claim.Rescued {
+			if x.Histogram != nil {
+				out.Histograms = append(out.Histograms, wire.RequestHistogram{Timestamp: x.Time, StartTimestamp: x.Start, Encoded: x.Histogram})
+				continue
 			}
-		})
-		if len(times) == 0 {
-			continue
+			out.Timestamps, out.Values = append(out.Timestamps, x.Time), append(out.Values, x.Value)
+			out.StartTimestamps = append(out.StartTimestamps, x.Start)
 		}
-		if s.claims.missing == nil {
-			s.claims.missing = make(map[int][]int64)
-		}
-		slices.Sort(times)
-		canonical, err := s.canonicalLabels(nil, s.messages[i])
-		if err != nil {
-			s.claims.missing[i] = times // the Appender rejects the series
-			continue
-		}
-		doubts, series = append(doubts, haclaim.Doubt{Claim: claim, Labels: canonical, Times: times}), append(series, i)
-		if size += len(canonical); size >= lookupBytes {
-			s.lookUp(doubts, series)
-			doubts, series, size = doubts[:0], series[:0], 0
-		}
+		out.Series = append(out.Series, wire.RequestSeries{Key: d.keyOf(w), FloatEnd: uint32(len(out.Timestamps)), HistogramEnd: uint32(len(out.Histograms))})
+		stored, claim.Rescued = append(stored, w.labels), nil
 	}
-	if len(doubts) > 0 {
-		s.lookUp(doubts, series)
+	if len(stored) == 0 {
+		return nil
 	}
+	out.Labels = stored
+	_, err := d.handler.appender.Append(ctx, d.asked.Tenant, &out)
+	return err
 }
 
-// lookUp resolves the doubts about some series. If that fails, their sender has to retry.
-func (s *screen) lookUp(doubts []haclaim.Doubt, series []int) {
-	err := s.handler.config.Deduplicator.LookUp(s.ctx, &s.claims.Request, doubts)
-	if err != nil {
-		err = quorate.Errorf(quorate.Unavailable, "look up the other HA replica's samples: %w", err)
-		for i := range s.claims.Claims { // all of them, since claims may share a verdict
-			s.claims.Claims[i].Verdict.Stored = nil
-		}
+// keyOf returns the key under which a withheld series is stored.
+func (q *request) keyOf(w *withheld) wire.SeriesKey {
+	key := q.Series[w.series].Key
+	key.Lo = ^key.Lo
+	if w.ownLabel {
+		key.Hi = ^key.Hi
 	}
-	for i, d := range doubts {
-		s.claims.missing[series[i]], d.Claim.Verdict.Err = d.Times, err
-	}
+	return key
 }
 
-// keeps reports whether the verdict on the current series stores its sample at a time.
-func (s *screen) keeps(t int64) bool {
-	if s.verdict.Fate == nil {
-		return true
+// releasedLabels is the wire.LabelSource of the second step, in which the other series are withheld.
+type releasedLabels struct{ claims *claims }
+
+// CanonicalLabels implements wire.LabelSource.
+func (l releasedLabels) CanonicalLabels(dst []byte, i int) ([]byte, error) {
+	at := l.claims.positions[i]
+	if at == 0 {
+		return dst, wire.ErrWithheld
 	}
-	if f := s.verdict.Fate(t); f != haclaim.LookUp {
-		return f == haclaim.Store
-	}
-	_, missing := slices.BinarySearch(s.claims.missing[s.at], t)
-	return missing
+	return append(dst, l.claims.withheld[at-1].labels...), nil
+}
+
+// rescuedLabels is a wire.LabelSource of labels that are canonical already.
+type rescuedLabels [][]byte
+
+// CanonicalLabels implements wire.LabelSource.
+func (l rescuedLabels) CanonicalLabels(dst []byte, i int) ([]byte, error) {
+	return append(dst, l[i]...), nil
 }

@@ -2,59 +2,192 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/prometheus/prometheus/prompb"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
+	"github.com/quorate/quorate/internal/tenant/ledger"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/transfer/writepath"
+	"github.com/quorate/quorate/internal/wire"
 )
 
-// verdicts judges claims by their cluster. Its lookups fail.
-type verdicts map[string]haclaim.Verdict
+// fakeJudge stores the samples of server a, and drops the others, unless change decides otherwise.
+type fakeJudge struct {
+	change func(*haclaim.Request)
+	err    error
+	// off means that the default is not in effect yet.
+	off bool
+	// asked has the server of each series of each call, and stored counts the calls of Stored.
+	asked  []string
+	stored int
+}
 
-func (v verdicts) Decide(_ context.Context, r *haclaim.Request) {
-	for i := range r.Claims {
-		r.Claims[i].Verdict = v[r.Claims[i].Cluster]
+func (j *fakeJudge) Deduplicates(options limits.Pairs) bool { return options.Enabled && !j.off }
+
+func (j *fakeJudge) Stored(*haclaim.Request) { j.stored++ }
+
+func (j *fakeJudge) Decide(_ context.Context, r *haclaim.Request) error {
+	for i := range r.Series {
+		s := &r.Series[i]
+		j.asked, s.Standby = append(j.asked, s.Cluster+"/"+s.Replica), s.Replica != "a"
+		for k := range s.Samples {
+			if s.Samples[k].Fate = haclaim.Store; s.Standby {
+				s.Samples[k].Fate = haclaim.Drop
+			}
+		}
 	}
+	if j.change != nil {
+		j.change(r)
+	}
+	return j.err
 }
 
-func (verdicts) LookUp(context.Context, *haclaim.Request, []haclaim.Doubt) error {
-	return errors.New("a set has no leader")
-}
-
-// send posts one series of each cluster to a new handler.
-func (v verdicts) send(t *testing.T, clusters string, wantCode int) *Handler {
+// judgedBy returns a handler for a tenant with these limits, and what it stores.
+func judgedBy(t *testing.T, j *fakeJudge, options ...string) (*Handler, *recorder) {
 	t.Helper()
-	config := withOptions(t, "accept_ha_samples", "true")
-	config.Deduplicator = v
-	h, r := newTestHandler(t, config, &recorder{}), v1Request()
-	for cluster := range strings.FieldsSeq(clusters) {
-		r.Timeseries = append(r.Timeseries, v1Series(oneSample, "__name__", "up", "__replica__", "a", "cluster", cluster))
-	}
-	require.Equal(t, wantCode, post(h, typeV1, pack(t, r)).Code, clusters)
-	return h
+	config, a := withOptions(t, options...), &recorder{}
+	config.Deduplicator = j
+	return newTestHandler(t, config, a), a
 }
 
-func TestAStandbysWaitCountsOnceAndHidesNoFailure(t *testing.T) {
-	waits := haclaim.Verdict{Err: quorate.Errorf(quorate.Unavailable, "%w", haclaim.ErrStandby)}
-	v := verdicts{"eu": waits, "us": waits, "cut": {Err: quorate.Errorf(quorate.Unavailable, "no metadata leader")}}
-	for clusters, want := range map[string]int{"eu": 1, "eu us stored": 1, "cut": 0, "eu cut": 0, "cut eu": 0} {
-		h := v.send(t, clusters, http.StatusServiceUnavailable)
-		require.Equal(t, want, int(testutil.ToFloat64(h.metrics.standby)), clusters)
+func ofServer(replica string, at int64) prompb.TimeSeries {
+	return v1Series([]prompb.Sample{{Timestamp: at}}, "__name__", "up", "__replica__", replica, "cluster", "eu")
+}
+
+func storedUp(at int64) row {
+	return row{kind: "float", labels: canonical("__name__", "up", "cluster", "eu"), t: at}
+}
+
+func TestOnlySeriesWithBothHALabelsAreJudged(t *testing.T) {
+	j := new(fakeJudge)
+	h, a := judgedBy(t, j)
+	w := post(h, typeV1, pack(t, v1Request(
+		ofServer("a", 20), ofServer("b", 15), ofServer("a", 10),
+		v1Series([]prompb.Sample{{Timestamp: 1}}, "__name__", "m", "cluster", "eu"), v1Series([]prompb.Sample{{Timestamp: 2}}, "__name__", "m", "__replica__", "b"),
+	)))
+	require.Equal(t, http.StatusNoContent, w.Code, w.Body)
+	require.Equal(t, []string{"eu/a", "eu/b"}, j.asked)
+	require.Equal(t, 1, j.stored)
+	require.Equal(t, []row{
+		{kind: "float", labels: canonical("__name__", "m", "cluster", "eu"), t: 1},
+		{kind: "float", labels: canonical("__name__", "m", "__replica__", "b"), t: 2},
+		storedUp(20), storedUp(10),
+	}, a.rows)
+}
+
+func TestCopiesCountAsWrittenAndTakeNothingOfTheRate(t *testing.T) {
+	config, a, dropped := withOptions(t, "ingestion_rate", "1", "ingestion_burst_size", "1"), &recorder{}, 0
+	config.Deduplicator = new(fakeJudge)
+	config.Ledger = func(_ context.Context, _ string, tally ledger.Tally) { dropped += tally.Of(ledger.Standby).Samples }
+	h := newTestHandler(t, config, a)
+	for _, replica := range []string{"b", "b", "a"} {
+		w := post(h, typeV2, pack(t, newV2().add(func(ts *writev2.TimeSeries) {
+			ts.Exemplars = []writev2.Exemplar{{Timestamp: 6, Value: 0.5}}
+		}, "__name__", "up", "__replica__", replica, "cluster", "eu").request()))
+		require.Equal(t, http.StatusNoContent, w.Code, w.Body)
+		require.Equal(t, "1/0/1", written(w))
+	}
+	require.Equal(t, 2, dropped)
+	require.Len(t, a.rows, 2, "a sample and its exemplar")
+}
+
+func TestRescuedSamplesAreStoredFirst(t *testing.T) {
+	h, a := judgedBy(t, &fakeJudge{change: func(r *haclaim.Request) { r.Series[0].Rescued = []haclaim.Sample{{Time: 5}} }})
+	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(ofServer("a", 10)))).Code)
+	require.Equal(t, []row{storedUp(5), storedUp(10)}, a.rows)
+}
+
+func TestUndecidedSamplesAreJudgedAgain(t *testing.T) {
+	h, a := judgedBy(t, &fakeJudge{change: func(r *haclaim.Request) {
+		if r.Round == 0 {
+			r.Series[0].Samples[0].Fate = haclaim.Undecided
+		}
+	}})
+	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(ofServer("a", 10), ofServer("a", 20)))).Code)
+	require.Equal(t, []row{storedUp(20), storedUp(10)}, a.rows)
+}
+
+func TestSamplesThatCannotBeJudgedStayWithTheirSender(t *testing.T) {
+	for name, j := range map[string]*fakeJudge{
+		"no leader": {err: quorate.Errorf(quorate.Unavailable, "no leader")},
+		"no memory": {change: func(r *haclaim.Request) { r.Series[0].Samples[0].Fate = haclaim.Defer }},
+	} {
+		h, a := judgedBy(t, j)
+		w := post(h, typeV1, pack(t, v1Request(ofServer("a", 10))))
+		require.Equal(t, http.StatusServiceUnavailable, w.Code, name)
+		require.Contains(t, w.Body.String(), name)
+		require.Empty(t, a.rows, name)
+		require.Zero(t, j.stored, name)
 	}
 }
 
-func TestSamplesWhoseLookupFailsAreNotReportedAsStored(t *testing.T) {
-	reports := 0
-	stored := func() { reports++ }
-	v := verdicts{"eu": {Stored: stored}, "old": {Stored: stored, Fate: func(int64) haclaim.Fate { return haclaim.LookUp }}}
-	v.send(t, "old eu", http.StatusServiceUnavailable)
-	require.Zero(t, reports)
-	v.send(t, "eu", http.StatusNoContent)
-	require.Equal(t, 1, reports)
+// The judge remembers the names of servers.
+func TestAReplicaLabelKeepsToTheLimitOfValues(t *testing.T) {
+	j := new(fakeJudge)
+	h, _ := judgedBy(t, j)
+	w := post(h, typeV1, pack(t, v1Request(ofServer(strings.Repeat("r", 10_000), 10))))
+	require.Equal(t, http.StatusBadRequest, w.Code)
+	require.Contains(t, w.Body.String(), "10000 bytes, over the limit")
+	require.Empty(t, j.asked)
+}
+
+// A route from before would let the series pass without a judgement.
+func TestAKnownSeriesIsJudgedOnceDeduplicationBegins(t *testing.T) {
+	config, j, a := withOptions(t), &fakeJudge{off: true}, &routingAppender{routes: map[wire.SeriesKey][]byte{}}
+	config.Deduplicator = j
+	h, body := newTestHandler(t, config, a), pack(t, v1Request(ofServer("a", 10)))
+	for _, j.off = range []bool{true, true, false, false} {
+		require.Equal(t, http.StatusNoContent, post(h, typeV1, body).Code)
+	}
+	kept, removed := canonical("__name__", "up", "__replica__", "a", "cluster", "eu"), canonical("__name__", "up", "cluster", "eu")
+	require.Equal(t, []string{kept, kept, removed, removed}, a.series)
+	require.Len(t, j.asked, 2)
+}
+
+func TestAnImportIsToldOfDeduplication(t *testing.T) {
+	for header, want := range map[string][]string{"1": {"accept_ha_samples"}, writepath.StoredImport: nil} {
+		h, _ := judgedBy(t, new(fakeJudge))
+		w := post(h, typeV1, pack(t, v1Request(ofServer("a", 10))), quorate.ImportHeader, header)
+		require.Equal(t, http.StatusNoContent, w.Code, w.Body)
+		require.Equal(t, want, w.Header().Values(writepath.RewritesHeader))
+	}
+}
+
+func TestASeriesKeepsAReplicaLabelOfItsOwn(t *testing.T) {
+	j := new(fakeJudge)
+	h, a := judgedBy(t, j, "ha_replica_label", "replica")
+	series := func(name, replica string) prompb.TimeSeries {
+		return v1Series(sampleAt(10), "__name__", name, "cluster", "eu", "replica", replica)
+	}
+	for _, r := range []*prompb.WriteRequest{v1Request(series("lag", "east"), series("up", "a")), v1Request(series("lag", "east"), series("m", "a"))} {
+		a.rows = nil
+		require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, r)).Code)
+		require.Len(t, a.rows, 2)
+		require.Equal(t, canonical("__name__", "lag", "cluster", "eu", "replica", "east"), a.rows[0].labels)
+	}
+}
+
+// routingAppender asks for the labels of a key once, as the route cache does. series has those of each stored series.
+type routingAppender struct {
+	routes map[wire.SeriesKey][]byte
+	series []string
+}
+
+func (a *routingAppender) Append(_ context.Context, _ quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
+	for i, s := range in.Series {
+		if a.routes[s.Key] == nil {
+			a.routes[s.Key], _ = in.Labels.CanonicalLabels(nil, i)
+		}
+		if labels := a.routes[s.Key]; labels != nil {
+			a.series = append(a.series, string(labels))
+		}
+	}
+	return wire.WriteResult{}, nil
 }

@@ -30,12 +30,7 @@ type Config struct {
 	// Rates counts what tenants send. Nil means that the Handler shares their limits with no
 	// other node.
 	Rates *limits.Rates
-	// Turn says which samples of one of several Prometheus servers with the same series are
-	// stored: those at times for which keeps returns true. An error of kind Unavailable
-	// means that the sender must send the samples again. Nil stores all.
-	Turn func(ctx context.Context, server Server) (keeps func(t int64) bool, err error)
-	// Deduplicator replaces Turn unless it is nil. It sees all servers of a request together, and
-	// learns what was stored.
+	// Deduplicator chooses among the samples of Prometheus servers with the same series. Nil stores all.
 	Deduplicator haclaim.Judge
 	// Wrote is told how many samples of a tenant were stored. It may be nil.
 	Wrote func(tenant quorate.TenantID, samples int)
@@ -96,16 +91,6 @@ type Config struct {
 	Registerer prometheus.Registerer
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
-}
-
-// Server is a Prometheus server whose samples another one sends as well.
-type Server struct {
-	Tenant quorate.TenantID
-	// Pair has the same value for all servers with the same series, and Replica differs.
-	Pair, Replica string
-	Options       limits.Pairs
-	// Newest is the time (ms) of the newest sample that the server is sending.
-	Newest int64
 }
 
 // LabelLimits are limits for a series' label set. A series that exceeds one of them is

@@ -28,8 +28,8 @@ func (q *request) confinementID() uint64 {
 // series is never stored: its labels are malformed, or relabelling drops it.
 func (q *request) storedPairs(pairs []labelPair, m span) (_ []labelPair, ok bool) {
 	pairs, err := q.labelPairs(pairs, m)
-	if err != nil || q.options.LabelRules == 0 {
-		return pairs, err == nil
+	if err != nil {
+		return pairs, false
 	}
 	return q.changeLabels(pairs, m)
 }
@@ -83,7 +83,7 @@ func (q *request) dropOrphanedMetadata() {
 }
 
 // electionOf returns the name of the election for a value of the HA cluster label. Tokens with different
-// selectors have separate elections. Otherwise the winner would make the series of the others be dropped.
+// selectors have separate elections. Otherwise one team's server would be preferred for another team's series.
 func (q *request) electionOf(cluster string) string {
 	if q.confinement == nil {
 		return cluster

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -14,15 +13,7 @@ type fact struct {
 	dropped, unchanged bool
 	// foreign means that the selectors do not allow the series.
 	foreign bool
-	// traits and info are set with HA deduplication. info means that the metric is target_info.
-	traits haclaim.Traits
-	info   bool
-	// server is the server of a pair that sends the series, or nil.
-	server *server
 }
-
-// server is one of several Prometheus servers with the same series.
-type server struct{ pair, replica string }
 
 const (
 	factTables = 64
@@ -40,7 +31,6 @@ type seriesFacts struct {
 	// tables are chosen by key, so that requests seldom wait for each other.
 	tables      [factTables]factTable
 	maxPerTable int
-	servers     servers
 }
 
 func newSeriesFacts(bytes int64) *seriesFacts {
@@ -80,16 +70,6 @@ func (f *seriesFacts) put(key wire.SeriesKey, found fact, now time.Time) {
 	}
 }
 
-// forget forgets all facts, because they keep servers in memory.
-func (f *seriesFacts) forget() {
-	for i := range f.tables {
-		t := &f.tables[i]
-		t.mu.Lock()
-		t.known = nil
-		t.mu.Unlock()
-	}
-}
-
 // factOf returns the fact of series i, and notes in its span whether it needs relabelling.
 func (s *screen) factOf(i int) fact {
 	key := s.Series[i].Key
@@ -114,56 +94,9 @@ func (s *screen) readFact(i int) (found fact, ok bool) {
 	if err != nil {
 		return fact{}, false
 	}
-	pair, replica := serverOf(pairs, &s.options.Pairs)
-	if s.options.Pairs.Enabled {
-		name := labelValue(pairs, metricName)
-		found.traits = haclaim.Traits{Up: string(name) == "up", HasCluster: len(pair) > 0, HasReplica: len(replica) > 0}
-		found.info = string(name) == "target_info"
-	}
-	if len(pair) > 0 && len(replica) > 0 {
-		if max(len(pair), len(replica)) > s.limits.MaxValueBytes {
-			return fact{}, false
-		}
-		var full bool
-		if found.server, full = s.handler.facts.servers.one(pair, replica); full {
-			s.handler.facts.forget()
-		}
-	}
 	if len(s.options.Relabel) > 0 {
 		_, keep, unchanged := s.relabel(s.withoutReplica(pairs))
 		found.dropped, found.unchanged = !keep, unchanged
 	}
 	return found, true
-}
-
-// servers has each server once, so that its address identifies it.
-type servers struct {
-	mu  sync.RWMutex
-	all map[server]*server
-}
-
-// maxServers bounds the memory for servers to a few MB, with labels of usual length.
-const maxServers = 4096
-
-// one returns the server. full means that it has forgotten all others, of which there were
-// too many.
-func (s *servers) one(pair, replica []byte) (known *server, full bool) {
-	s.mu.RLock()
-	known = s.all[server{string(pair), string(replica)}]
-	s.mu.RUnlock()
-	if known != nil {
-		return known, false
-	}
-	of := server{string(pair), string(replica)}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if known = s.all[of]; known != nil {
-		return known, false
-	}
-	full = len(s.all) >= maxServers
-	if full || s.all == nil {
-		s.all = make(map[server]*server)
-	}
-	s.all[of] = &of
-	return &of, full
 }

@@ -3,6 +3,7 @@ package remote
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -57,6 +58,9 @@ func (a *recorder) Append(ctx context.Context, tenant quorate.TenantID, req *wir
 		labels, labelErr := req.Labels.CanonicalLabels(nil, i)
 		rows := seriesRows(req, start, s, string(labels))
 		start = s
+		if errors.Is(labelErr, wire.ErrWithheld) {
+			continue
+		}
 		if labelErr != nil {
 			result.Refused += len(rows)
 			req.Tally.Add(ledger.Labels, len(rows), labelErr.Error)

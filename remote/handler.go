@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -15,7 +14,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/transfer/writepath"
@@ -48,14 +46,15 @@ type Tenants interface {
 // Handler serves remote write requests. It is safe for concurrent use and starts no
 // goroutines.
 type Handler struct {
-	config   Config
-	appender Appender
-	tenants  Tenants
-	hasher   *hasher
-	metrics  *metrics
-	metadata *metadataCache
-	rates    *limits.Rates
-	facts    *seriesFacts
+	config    Config
+	appender  Appender
+	tenants   Tenants
+	hasher    *hasher
+	metrics   *metrics
+	metadata  *metadataCache
+	rates     *limits.Rates
+	facts     *seriesFacts
+	ownLabels *ownLabels
 
 	bytes    budget // Config.MaxInflightBytes
 	requests budget // Config.MaxConcurrent
@@ -86,9 +85,9 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 	}
 	h := &Handler{
 		appender: appender, tenants: tenants,
-		hasher: newHasher(),
-		rates:  config.Rates,
-		bytes:  budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
+		hasher: newHasher(), ownLabels: new(ownLabels),
+		rates: config.Rates,
+		bytes: budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
 		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)), queues: newQueues(),
 	}
 	h.configure(config)
@@ -114,7 +113,7 @@ func (h *Handler) WithConfig(config Config) (*Handler, error) {
 	}
 	next := &Handler{
 		appender: h.appender, tenants: h.tenants,
-		hasher: h.hasher, metadata: h.metadata, rates: h.rates, facts: h.facts,
+		hasher: h.hasher, metadata: h.metadata, rates: h.rates, facts: h.facts, ownLabels: h.ownLabels,
 		bytes: budget{usage: h.bytes.usage}, requests: budget{usage: h.requests.usage}, holdings: h.holdings,
 		parsing: h.parsing, queues: h.queues, metrics: h.metrics,
 	}
@@ -166,10 +165,6 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) finish(ctx context.Context, address string, o outcome, start time.Time) {
 	code := status(o.err) // the alerts know rejected samples by 400, also if vmagent gets a 409
 	h.metrics.answered(o.version, code, h.config.Now().Sub(start))
-	if errors.Is(o.err, haclaim.ErrStandby) {
-		h.metrics.standby.Inc()
-		writepath.MarkDeferred(ctx)
-	}
 	if code == http.StatusServiceUnavailable && reasonOf(o.err).Limit() != "" {
 		h.metrics.throttled.Inc()
 		writepath.MarkDeferred(ctx)
@@ -246,14 +241,14 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
 		options = withoutPairs(options)
 	}
-	if q.Backfill {
-		announceRewrites(w.Header(), options)
-	}
 	if err := h.parse(parsing, q, buf.body.bytes, options); err != nil {
 		return unread(1, err)
 	}
 	o := h.conclude(r.Context(), name, q)
 	o.vmagent = r.Header.Get(vmagentHeader) != ""
+	if q.Backfill {
+		announceRewrites(w.Header(), options, q.claims.any)
+	}
 	announceKeptOut(w.Header(), q)
 	return o
 }
@@ -288,7 +283,7 @@ func (h *Handler) conclude(ctx context.Context, name string, q *request) outcome
 	if merged != "" && q.tally.Of(ledger.Conflict).Samples > 0 {
 		err = fmt.Errorf("%w; %s", err, merged)
 	}
-	warning := cmp.Or(q.warning, merged, lost, omitted, q.extra.warning)
+	warning := cmp.Or(merged, lost, omitted, q.extra.warning)
 	return outcome{version: q.version, result: result, err: err, refused: refused, warning: warning}
 }
 

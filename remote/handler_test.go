@@ -508,7 +508,6 @@ quorate_remote_write_refused_rows_total{reason="invalid_exemplar"} 0
 quorate_remote_write_refused_rows_total{reason="invalid_histogram"} 0
 quorate_remote_write_refused_rows_total{reason="invalid_labels"} 1
 quorate_remote_write_refused_rows_total{reason="invalid_metadata"} 0
-quorate_remote_write_refused_rows_total{reason="invalid_pair"} 0
 quorate_remote_write_refused_rows_total{reason="not_storable"} 2
 quorate_remote_write_refused_rows_total{reason="not_storable_exemplar"} 0
 quorate_remote_write_refused_rows_total{reason="time_out_of_bounds"} 0

@@ -38,7 +38,7 @@ func announceKeptOut(header http.Header, q *request) {
 	if q.Import == wire.NoImport {
 		return
 	}
-	if n := q.tally.Of(ledger.OtherScraper).Samples; n > 0 {
+	if n := q.tally.Of(ledger.OtherScraper).Samples + q.tally.Of(ledger.Standby).Samples; n > 0 {
 		header.Set(writepath.OtherScraperHeader, strconv.Itoa(n))
 	}
 	if n := q.tally.Of(ledger.Conflict).Samples + q.tally.Of(ledger.LateConflict).Samples; n > 0 {

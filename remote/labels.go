@@ -18,16 +18,20 @@ type labelPair struct{ name, value []byte }
 
 // CanonicalLabels implements wire.LabelSource. It is safe for concurrent use.
 func (q *request) CanonicalLabels(dst []byte, i int) ([]byte, error) {
-	out, err := q.canonicalLabels(dst, q.messages[i])
+	var from server
+	out, err := q.labelsAndServer(dst, q.messages[i], &from)
 	if err != nil {
 		q.refusals.refuseLabels(i, q.messages[i], q.seriesRows(i))
 		return dst, quorate.Errorf(quorate.Invalid, "series %s: %w", q.describe(q.messages[i]), err)
 	}
-	if !q.takeLabels(int64(len(out) - len(dst))) {
-		return dst, errNoBudget
-	}
 	if q.merges != nil {
 		q.merges.see(q, i, out[len(dst):], false)
+	}
+	if from.replica != "" && q.claims.enabled {
+		return dst, q.withhold(i, from, out[len(dst):])
+	}
+	if !q.takeLabels(int64(len(out) - len(dst))) {
+		return dst, errNoBudget
 	}
 	return out, nil
 }
@@ -48,20 +52,25 @@ func (q *request) takeLabels(n int64) bool {
 // canonicalLabels parses, validates and encodes the labels of the series at m. Its
 // error is the violated rule.
 func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
+	return q.labelsAndServer(dst, m, new(server))
+}
+
+// labelsAndServer is canonicalLabels, and sets from if the series has both HA labels.
+func (q *request) labelsAndServer(dst []byte, m span, from *server) ([]byte, error) {
 	if q.source != nil {
-		return q.canonicalSourceLabels(dst, m)
+		return q.canonicalSourceLabels(dst, m, from)
 	}
 	var scratch [32]labelPair
 	pairs, err := q.labelPairs(scratch[:0], m)
 	if err != nil {
 		return dst, err
 	}
-	return q.appendCanonical(dst, pairs, m)
+	return q.appendCanonical(dst, pairs, m, from)
 }
 
 // appendCanonical applies the tenant's rules to the labels of the series at m, validates and encodes them.
-func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span) ([]byte, error) {
-	if q.options != nil && q.options.LabelRules != 0 {
+func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span, from *server) ([]byte, error) {
+	if q.options != nil && (q.findServer(pairs, from) || q.options.LabelRules != 0) {
 		var keep bool
 		if pairs, keep = q.changeLabels(pairs, m); !keep {
 			return dst, errRelabelled
@@ -79,6 +88,17 @@ func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span) ([]byte
 		}
 	}
 	return dst, nil
+}
+
+// findServer reports whether a series has both HA labels, and then sets from.
+func (q *request) findServer(pairs []labelPair, from *server) bool {
+	cluster, replica, ok := q.serverOf(pairs)
+	if !ok {
+		return false
+	}
+	*from = q.claims.serverOf(cluster, replica)
+	from.up = string(labelValue(pairs, metricName)) == "up"
+	return true
 }
 
 // appendUsualLabels checks and encodes labels in one pass, if they are valid, sorted, not empty, and

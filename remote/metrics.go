@@ -22,8 +22,6 @@ type metrics struct {
 	refusedStored prometheus.Counter
 	// refusedExemplars counts the exemplars that the Appender refused.
 	refusedExemplars prometheus.Counter
-	// standby counts the requests whose only error is haclaim.ErrStandby.
-	standby prometheus.Counter
 	// throttled counts the requests over a rate that got a 503.
 	throttled prometheus.Counter
 	// shed counts the requests that were not admitted.
@@ -39,7 +37,6 @@ func newMetrics(r prometheus.Registerer, bytes, requests *budget, queues *queues
 	set := new(instruments.Set)
 	m := &metrics{
 		requests:  set.CounterVec("quorate_remote_write_requests_total", "Remote write requests answered, by protocol version and status code.", "version", "code"),
-		standby:   set.Counter("quorate_remote_write_standby_requests_total", "Remote write requests answered with 503 only because an HA standby waits for the elected replica's next samples."),
 		throttled: set.Counter("quorate_remote_write_throttled_requests_total", "Remote write requests answered with 503 only because their tenant is over a rate."),
 		dup:       set.Counter("quorate_remote_write_duplicate_rows_total", "Rows of remote write requests that were already stored with identical bits."),
 		leftOut:   set.Counter("quorate_remote_write_left_out_samples_total", "Samples of remote write requests that were not stored because of options of their tenant, such as relabelling."),

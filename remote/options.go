@@ -12,10 +12,15 @@ func (h *Handler) optionsOf(ctx context.Context, tenant string) (name string, op
 	if h.config.TenantLimits == nil {
 		return tenant, nil, nil
 	}
-	return h.config.TenantLimits(ctx, tenant)
+	name, options, err = h.config.TenantLimits(ctx, tenant)
+	if judge := h.config.Deduplicator; judge != nil && options != nil && !judge.Deduplicates(options.Pairs) {
+		options = withoutPairs(options)
+	}
+	return name, options, err
 }
 
-// withoutPairs returns a tenant's options with HA deduplication turned off.
+// withoutPairs returns a tenant's options with HA deduplication turned off. Their series get other keys, since
+// one with both HA labels must have no route under its own.
 func withoutPairs(options *limits.Limits) *limits.Limits {
 	if options == nil || !options.Pairs.Enabled {
 		return options

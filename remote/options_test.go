@@ -2,9 +2,7 @@ package remote
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +10,6 @@ import (
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
@@ -125,49 +122,6 @@ func TestSamplesOutsideOfATenantsBoundsAreRefusedAlone(t *testing.T) {
 	require.Contains(t, w.Body.String(), `lies after 1970-01-01T00:17:40Z, the bound by the limit creation_grace_period of 1m of tenant "anonymous"`)
 }
 
-func TestOneServerOfAPairIsStored(t *testing.T) {
-	a := &recorder{}
-	config := withOptions(t, "accept_ha_samples", "true", "ha_replica_label", "replica")
-	asked := 0
-	config.Turn = func(_ context.Context, s Server) (func(int64) bool, error) {
-		asked++
-		require.Equal(t, Server{Tenant: 1, Pair: s.Pair, Replica: s.Replica, Newest: 20, Options: s.Options}, s)
-		switch s.Pair + s.Replica {
-		case "eu1": // counts from 10 on
-			return func(at int64) bool { return at >= 10 }, nil
-		case "eu2":
-			return func(at int64) bool { return at < 10 }, nil
-		case "us1":
-			return nil, quorate.Errorf(quorate.Unavailable, "an election is under way")
-		}
-		return nil, quorate.Errorf(quorate.Invalid, "one pair more than ha_max_clusters")
-	}
-	h := newTestHandler(t, config, a)
-	both := []prompb.Sample{{Timestamp: 5}, {Timestamp: 20}}
-	send := func(labels ...string) (code int, body string) {
-		w := post(h, typeV1, pack(t, v1Request(v1Series(both, labels...), v1Series(both, append(labels, "zone", "z")...))))
-		return w.Code, w.Body.String()
-	}
-	code, _ := send("__name__", "up", "cluster", "eu", "replica", "1")
-	require.Equal(t, http.StatusNoContent, code)
-	require.Equal(t, 1, asked, "a server is judged once in a request")
-	code, _ = send("__name__", "up", "cluster", "eu", "replica", "2")
-	require.Equal(t, http.StatusNoContent, code)
-	up, zoned := canonical("__name__", "up", "cluster", "eu"), canonical("__name__", "up", "cluster", "eu", "zone", "z")
-	require.Equal(t, []row{{kind: "float", labels: up, t: 20}, {kind: "float", labels: zoned, t: 20}, {kind: "float", labels: up, t: 5}, {kind: "float", labels: zoned, t: 5}}, a.rows)
-
-	a.rows = nil
-	code, _ = send("__name__", "up", "cluster", "us", "replica", "1")
-	require.Equal(t, http.StatusServiceUnavailable, code)
-	code, text := send("__name__", "up", "cluster", "asia", "replica", "1")
-	require.Equal(t, http.StatusBadRequest, code)
-	require.Contains(t, text, `of tenant "anonymous": one pair more than ha_max_clusters`)
-	require.Empty(t, a.rows)
-	code, _ = send("__name__", "up", "replica", "1")
-	require.Equal(t, http.StatusNoContent, code)
-	require.Len(t, a.rows, 4, "series without the cluster's label are of no pair")
-}
-
 func TestWhatIsLeftOutCountsAsWritten(t *testing.T) {
 	a := &recorder{}
 	h := newTestHandler(t, withOptions(t, "drop_exemplars", "true", "metric_relabel_configs", "[{source_labels: [__name__], regex: b, action: drop}]"), a)
@@ -232,25 +186,4 @@ func TestNothingOfARequestOverTheRateIsStored(t *testing.T) {
 		require.Equal(t, http.StatusServiceUnavailable, post(h, typeV1, body).Code)
 	}
 	require.Empty(t, a.rows)
-}
-
-// Senders choose the labels of HA pairs, so what is remembered of them must be bounded.
-func TestFewServersOfPairsAreRemembered(t *testing.T) {
-	h := newTestHandler(t, withOptions(t, "accept_ha_samples", "true"), &recorder{})
-	write := func(pair string, want int) {
-		t.Helper()
-		w := post(h, typeV1, pack(t, v1Request(v1Series(sampleAt(1_000_000), "__name__", "a", "__replica__", "r", "cluster", pair))))
-		require.Equal(t, want, w.Code, w.Body.String())
-	}
-	write(strings.Repeat("x", 10_000), http.StatusBadRequest)
-	require.Empty(t, h.facts.servers.all)
-	for i := range maxServers + 10 {
-		write(fmt.Sprint(i), http.StatusNoContent)
-	}
-	require.Len(t, h.facts.servers.all, 10)
-	facts := 0
-	for i := range h.facts.tables {
-		facts += len(h.facts.tables[i].known)
-	}
-	require.Equal(t, 10, facts)
 }

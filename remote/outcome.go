@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
@@ -79,9 +78,9 @@ func warnOfConflicts(tally *ledger.Tally) string {
 }
 
 // stronger returns the error on which the sender must act, which is the one with the
-// higher status code. Of equals it returns the first, unless that is only a standby's wait.
+// higher status code. Of equals it returns the first.
 func stronger(a, b error) error {
-	if first, second := status(a), status(b); second > first || second == first && errors.Is(a, haclaim.ErrStandby) {
+	if status(b) > status(a) {
 		return b
 	}
 	return a

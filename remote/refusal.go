@@ -14,7 +14,6 @@ const (
 	refusedExemplar
 	refusedMetadata
 	refusedTime
-	refusedPair
 	refusedSelectors
 	refusalReasons // number of reasons
 )
@@ -36,8 +35,6 @@ func (r refusalReason) String() string {
 		return "invalid_metadata"
 	case refusedTime:
 		return "time_out_of_bounds"
-	case refusedPair:
-		return "invalid_pair"
 	case refusedSelectors:
 		return "token_selectors"
 	default:

@@ -86,10 +86,8 @@ type request struct {
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
 	leftOut int
-	// imported means that the sender is an import, and no forwarder. HA deduplication then drops nothing.
-	// warning is the first warning of HA deduplication.
+	// imported means that the sender is an import, and no forwarder. Its samples then take no part in HA failovers.
 	imported bool
-	warning  string
 	claims   claims
 	merges   *mergeWatch // nil unless the tenant's rules can merge series
 	// maxHistogramBytes is the maximum size of a histogram's message.
@@ -125,6 +123,8 @@ type span struct {
 	start, end uint32
 	// unchanged means that relabelling is known to leave the series as it is.
 	unchanged bool
+	// keepsReplica means that the replica label of HA deduplication is the series' own.
+	keepsReplica bool
 }
 
 // symbol is one entry of an RW 2.0 request's symbol table.
@@ -186,8 +186,9 @@ func (q *request) release() {
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
 	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts, q.marks = 0, 0, false, false, false, false
-	q.imported, q.warning, q.extra, q.merges, q.source = false, "", extraLabels{}, nil, nil
+	q.imported, q.extra, q.merges, q.source = false, extraLabels{}, nil, nil
 	q.claims.reset()
+	q.claims.enabled, q.claims.any, q.claims.paid = false, false, 0
 	q.confinement, q.paidBatchRows = nil, 0
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = noAccount, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"time"
-
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 )
 
 // shedBacklogError marks the error of a request that was shed as a backlog.
@@ -18,10 +16,9 @@ type shedBacklogError struct {
 // Unwrap returns the error.
 func (e shedBacklogError) Unwrap() error { return e.error }
 
-// noteRetry reports a request that its sender has to repeat. The standby of an HA pair does not count,
-// since the other server delivers its samples. Callers leave out imports, for which rules must not wait.
+// noteRetry reports a request that its sender has to repeat. Callers leave out imports, for which rules must not wait.
 func (h *Handler) noteRetry(ctx context.Context, tenant string, err error) {
-	if h.config.Retry == nil || errors.Is(err, haclaim.ErrStandby) {
+	if h.config.Retry == nil {
 		return
 	}
 	if status(err) >= http.StatusInternalServerError {

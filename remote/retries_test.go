@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 )
@@ -22,7 +20,6 @@ func TestOnlyRequestsThatSendersRepeatAreReported(t *testing.T) {
 	}{
 		"stored":      {nil, false},
 		"invalid":     {quorate.Errorf(quorate.Invalid, "no name"), false},
-		"a standby":   {fmt.Errorf("wait: %w", haclaim.ErrStandby), false},
 		"no memory":   {errNoBudget, true},
 		"over a rate": {&quorate.Error{Kind: quorate.Unavailable, Err: new(limits.Exceeded)}, true},
 		"a timeout":   {context.DeadlineExceeded, true},

@@ -9,13 +9,14 @@ import (
 )
 
 // announceRewrites sets writepath.RewritesHeader if a tenant's options change labels, or drop samples without
-// an error. The other options reject what they do not store, or concern only exemplars.
-func announceRewrites(header http.Header, options *limits.Limits) {
+// an error. The other options reject what they do not store, or concern only exemplars. deduplicated means
+// that the request had series with both HA labels.
+func announceRewrites(header http.Header, options *limits.Limits, deduplicated bool) {
 	if options == nil {
 		return
 	}
 	var names []string
-	if options.Pairs.Enabled { // it drops no sample of an import, but removes the replica label
+	if deduplicated {
 		names = append(names, "accept_ha_samples")
 	}
 	if len(options.Relabel) > 0 {

@@ -22,7 +22,7 @@ func TestAnImportIsToldOfOptionsThatRewriteSeries(t *testing.T) {
 		"exemplars":         {[]string{"drop_exemplars", "true"}, "1", nil},
 		"relabelling":       {[]string{"metric_relabel_configs", "[{source_labels: [__name__], regex: a, action: drop}]"}, "1", []string{"metric_relabel_configs"}},
 		"histograms":        {[]string{"drop_native_histograms", "true"}, "1", []string{"drop_native_histograms"}},
-		"two options":       {[]string{"drop_labels", "[pod]", "accept_ha_samples", "true"}, "1", []string{"accept_ha_samples,drop_labels"}},
+		"two options":       {[]string{"drop_labels", "[pod]", "drop_native_histograms", "true"}, "1", []string{"drop_labels,drop_native_histograms"}},
 		"stored series":     {[]string{"drop_labels", "[pod]", "accept_ha_samples", "true"}, writepath.StoredImport, []string{"drop_labels"}},
 		"no import":         {[]string{"drop_labels", "[pod]"}, "", nil},
 	} {

@@ -6,8 +6,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
-
-	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // labelValue returns the value of a label, or nil.
@@ -35,32 +33,32 @@ func (q *request) labelRules() uint64 {
 // of a pair's server is removed, then the series is relabelled, then labels are dropped. It
 // reports false if relabelling drops the series.
 func (q *request) changeLabels(pairs []labelPair, m span) (_ []labelPair, keep bool) {
-	pairs, keep = q.withoutReplica(pairs), true
+	if keep = true; !m.keepsReplica {
+		pairs = q.withoutReplica(pairs)
+	}
 	if len(q.options.Relabel) > 0 && !m.unchanged {
 		pairs, keep, _ = q.relabel(pairs)
 	}
 	return slices.DeleteFunc(pairs, func(p labelPair) bool { return slices.Contains(q.options.DropLabels, string(p.name)) }), keep
 }
 
-// serverOf returns the values of the two labels that identify the server of an HA pair. Either may be empty.
-func serverOf(pairs []labelPair, options *limits.Pairs) (pair, replica []byte) {
+// serverOf returns the values of the two labels that identify the server of an HA pair, if the series has both.
+// A replica label that is too long stays in the series, which is then rejected.
+func (q *request) serverOf(pairs []labelPair) (cluster, replica []byte, ok bool) {
+	options := &q.options.Pairs
 	if !options.Enabled {
-		return nil, nil
+		return nil, nil, false
 	}
-	for _, p := range pairs {
-		switch string(p.name) {
-		case options.ClusterLabel:
-			pair = p.value
-		case options.ReplicaLabel:
-			replica = p.value
-		}
+	if replica = labelValue(pairs, options.ReplicaLabel); len(replica) == 0 || len(replica) > q.limits.MaxValueBytes {
+		return nil, nil, false
 	}
-	return pair, replica
+	cluster = labelValue(pairs, options.ClusterLabel)
+	return cluster, replica, len(cluster) > 0
 }
 
 // withoutReplica removes the label in which the servers of an HA pair differ.
 func (q *request) withoutReplica(pairs []labelPair) []labelPair {
-	if pair, replica := serverOf(pairs, &q.options.Pairs); len(pair) == 0 || len(replica) == 0 {
+	if _, _, ok := q.serverOf(pairs); !ok {
 		return pairs
 	}
 	return slices.DeleteFunc(pairs, func(p labelPair) bool { return string(p.name) == q.options.Pairs.ReplicaLabel })

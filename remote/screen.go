@@ -1,12 +1,10 @@
 package remote
 
 import (
-	"context"
 	"fmt"
 	"time"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
@@ -19,30 +17,24 @@ const (
 	stays fate = iota
 	// leftOut drops it on purpose. For the sender it counts as written.
 	leftOut
-	// withheld makes the sender send it again.
-	withheld
 	// refused drops it with an error.
 	refused
 	fates // number of fates
 )
 
 // screen removes from the current part what the tenant's options or the token's selectors exclude. left counts the
-// rows that were left out on purpose. err is of kind Unavailable if the sender must send
-// some of the other rows again.
-func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *request) (left wire.WriteResult, err error) {
+// rows that were left out on purpose.
+func (h *Handler) screen(q *request) (left wire.WriteResult) {
 	if q.options == nil || !q.options.ConcernSamples() && q.confinement == nil {
-		return wire.WriteResult{}, nil
+		return wire.WriteResult{}
 	}
 	now := h.config.Now()
-	s := screen{handler: h, ctx: ctx, tenant: tenant, request: q, rules: q.labelRules(), now: now}
+	s := screen{handler: h, request: q, rules: q.labelRules(), now: now}
 	if d := time.Duration(q.options.PastBound); d > 0 {
 		s.oldest = now.Add(-d).UnixMilli()
 	}
 	if d := time.Duration(q.options.FutureBound); d > 0 {
 		s.newest = now.Add(d).UnixMilli()
-	}
-	if q.options.Pairs.Enabled {
-		s.deduplicate(now)
 	}
 	s.run()
 	if s.anyForeign {
@@ -51,32 +43,25 @@ func (h *Handler) screen(ctx context.Context, tenant quorate.TenantID, q *reques
 	out := s.removed[leftOut]
 	q.leftOut += out.floats + out.histograms
 	h.metrics.leftOut.Add(float64(out.floats + out.histograms))
-	return wire.WriteResult{Floats: out.floats, Histograms: out.histograms, Exemplars: out.exemplars}, s.err
+	return wire.WriteResult{Floats: out.floats, Histograms: out.histograms, Exemplars: out.exemplars}
 }
 
 // screen is the work of Handler.screen.
 type screen struct {
 	*request
 	handler *Handler
-	ctx     context.Context //nolint:containedctx // it lives for one call
-	tenant  quorate.TenantID
 	rules   uint64 // the request's labelRules
 	now     time.Time
 	// oldest and newest bound the times of samples (ms); 0 means no bound.
 	oldest, newest int64
 
-	// at is the position of the current series. dropped means that relabelling drops it, and
-	// verdict is that of HA deduplication, or nil.
+	// at is the position of the current series. dropped means that relabelling drops it.
 	at      int
 	dropped bool
-	verdict *haclaim.Verdict
 	// foreign means that the token may not write the current series, and anyForeign that the part has such a series.
 	foreign, anyForeign bool
 	// removed counts the removed rows.
 	removed [fates]rows
-	// err is the strongest error of the withheld samples, and withholder the last verdict in it.
-	err        error
-	withholder *haclaim.Verdict
 }
 
 // run moves the rows that stay to the front of their columns.
@@ -139,17 +124,10 @@ func (s *screen) run() {
 
 // begin makes series i the current one.
 func (s *screen) begin(i int) {
-	s.at, s.dropped, s.foreign, s.verdict = i, false, false, nil
-	switch {
-	case !s.options.Pairs.Enabled:
-		if len(s.options.Relabel) > 0 || s.confinement != nil {
-			f := s.factOf(i)
-			s.dropped, s.foreign = f.dropped, f.foreign
-		}
-	case s.claims.of[i] >= 0:
-		s.verdict = &s.claims.Claims[s.claims.of[i]].Verdict
-	default:
-		s.dropped, s.foreign = s.claims.of[i] == relabelledAway, s.claims.of[i] == foreignSeries
+	s.at = i
+	if len(s.options.Relabel) > 0 || s.confinement != nil {
+		f := s.factOf(i)
+		s.dropped, s.foreign = f.dropped, f.foreign
 	}
 }
 
@@ -167,22 +145,6 @@ func (s *screen) fateOf(t int64) fate {
 			return "series " + s.describe(s.messages[s.at]) + ": " + s.boundOf(t)
 		})
 	}
-	if s.verdict == nil {
-		return stays
-	}
-	switch err := s.verdict.Err; {
-	case err != nil && quorate.KindOf(err) == quorate.Invalid:
-		return s.reject(refusedPair, ledger.InvalidPair, func() string {
-			return fmt.Sprintf("series %s of tenant %q: %v", s.describe(s.messages[s.at]), s.tenantName, err)
-		})
-	case err != nil:
-		if s.withholder != s.verdict {
-			s.err, s.withholder = stronger(s.err, err), s.verdict
-		}
-		return withheld
-	case !s.keeps(t):
-		return s.leaveOut(ledger.Standby)
-	}
 	return stays
 }
 
@@ -191,7 +153,7 @@ func (s *screen) keepsExemplar(t int64) bool {
 	if s.Import != wire.NoImport && !s.dropped && s.outOfBounds(t) {
 		s.refusals.omit(refusedExemplar, func() string { return "exemplar of series " + s.describe(s.messages[s.at]) + ": " + s.boundOf(t) })
 	}
-	return !s.dropped && !s.outOfBounds(t) && (s.verdict == nil || s.verdict.Err == nil && s.keeps(t))
+	return !s.dropped && !s.outOfBounds(t)
 }
 
 // leaveOut drops a sample of the current series on purpose.

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -96,17 +97,22 @@ func (s *sourceSink) Metadata(m writepath.Metadata) {
 	}
 }
 
-// canonicalSourceLabels is canonicalLabels for a series of q.source. It uses the end of dst as scratch space.
-func (q *request) canonicalSourceLabels(dst []byte, m span) ([]byte, error) {
+// canonicalSourceLabels is labelsAndServer for a series of q.source. It uses the end of dst as scratch space.
+func (q *request) canonicalSourceLabels(dst []byte, m span, from *server) ([]byte, error) {
 	raw := q.source.AppendLabels(dst, int(m.start)-1)
-	if len(q.extra.pairs) == 0 && (q.options == nil || q.options.LabelRules == 0) {
+	if len(q.extra.pairs) == 0 && !q.mayChange(raw[len(dst):]) {
 		if usual, named := areUsualLabels(raw[len(dst):], q.limits); usual && named {
 			return raw, nil
 		}
 	}
 	var scratch [32]labelPair
-	out, err := q.appendCanonical(raw, q.extra.setIn(appendPairs(scratch[:0], raw[len(dst):])), m)
+	out, err := q.appendCanonical(raw, q.extra.setIn(appendPairs(scratch[:0], raw[len(dst):])), m, from)
 	return append(out[:len(dst)], out[len(raw):]...), err
+}
+
+// mayChange reports whether the tenant's options may change encoded labels.
+func (q *request) mayChange(encoded []byte) bool {
+	return q.options != nil && (q.options.LabelRules != 0 || bytes.Contains(encoded, []byte(q.options.Pairs.ReplicaLabel)))
 }
 
 // areUsualLabels reports whether encoded labels are canonical, valid and within the limits, with lengths of one

@@ -82,7 +82,7 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	if err != nil {
 		return wire.WriteResult{}, err
 	}
-	dropped, held := h.screen(ctx, tenant, q)
+	dropped := h.screen(q)
 	if len(q.Series) > 0 {
 		if err := h.charge(name, q); err != nil {
 			return wire.WriteResult{}, err
@@ -90,22 +90,32 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	}
 	h.metadata.selectNew(h.config.Now(), tenant, q)
 	if len(q.Series) == 0 && len(q.Metadata) == 0 {
-		return dropped, held
+		return dropped, nil
 	}
 	h.watchMerges(tenant, q)
-	result, err := h.appender.Append(ctx, tenant, &q.WriteRequest)
+	q.claims.enabled = h.config.Deduplicator != nil && q.options != nil && q.options.Pairs.Enabled
+	result, err := h.appendPart(ctx, tenant, q, &q.WriteRequest)
+	result.Add(dropped)
+	if err != nil && kindOf(err) != quorate.Invalid {
+		return result, err
+	}
+	h.metadata.stored(q)
+	if len(q.claims.withheld) == 0 {
+		return result, err
+	}
+	ofPairs, failure := h.deduplicate(ctx, tenant, q)
+	result.Add(ofPairs)
+	return result, stronger(err, failure)
+}
+
+// appendPart passes rows of the current part to the Appender. Their series have the positions that they have in q.
+func (h *Handler) appendPart(ctx context.Context, tenant quorate.TenantID, q *request, rows *wire.WriteRequest) (wire.WriteResult, error) {
+	result, err := h.appender.Append(ctx, tenant, rows)
 	if first := result.FirstRefused; first > 0 && q.refusals.stored == 0 {
 		q.refusals.stored = int(q.messages[first-1].start)
-	}
-	if err == nil || kindOf(err) == quorate.Invalid {
-		h.metadata.stored(q)
-		if result.Floats+result.Histograms > 0 {
-			q.claims.stored()
-		}
 	}
 	if h.config.Wrote != nil {
 		h.config.Wrote(tenant, result.Floats+result.Histograms)
 	}
-	result.Add(dropped)
-	return result, stronger(err, held)
+	return result, err
 }

@@ -225,7 +225,7 @@ func (c *ctlTenantsRecover) run(ctx context.Context, p process) error {
 }
 
 type ctlPairs struct {
-	List ctlPairsList `cmd:"" help:"List the HA clusters of Prometheus servers, each with the server whose samples are stored."`
+	List ctlPairsList `cmd:"" help:"List the HA clusters of Prometheus servers, each with its elected server."`
 }
 
 type ctlPairsList struct{ adminFlags }

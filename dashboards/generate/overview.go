@@ -10,7 +10,7 @@ func overview() board {
 			number("Sets without a leader", "short", "ReplicaSets that take no writes and answer no queries, because most of their replicas are away. Normal is 0.",
 				`max(quorate_meta_leaderless_sets{$cluster_wide})`).limits(1, 1),
 			// Without requests, none has failed. The part after "or" says so as long as a node answers.
-			number("Failed writes", "percentunit", "Part of the write requests that are answered 5xx, for the protocol that fails most. Intended waits, as of HA standbys, do not count. Normal is 0, except for seconds after a restart.",
+			number("Failed writes", "percentunit", "Part of the write requests that are answered 5xx, for the protocol that fails most. Intended waits, as of a tenant over its rate, do not count. Normal is 0, except for seconds after a restart.",
 				`max(sum by (protocol) (rate(quorate_write_requests_total{$nodes, result="failed"}[$__rate_interval])) / (sum by (protocol) (rate(quorate_write_requests_total{$nodes, result!="deferred"}[$__rate_interval])) > 0)) or 0 * count(quorate_write_requests_total{$nodes})`).limits(0.01, 0.05),
 			number("Failed queries", "percentunit", "Part of the requests to the query API that are answered 5xx. Normal is 0.",
 				`sum(rate(quorate_query_requests_total{$nodes, code=~"5.."}[$__rate_interval])) / (sum(rate(quorate_query_requests_total{$nodes}[$__rate_interval])) > 0) or 0 * count(quorate_raft_groups{$nodes})`).limits(0.01, 0.05),

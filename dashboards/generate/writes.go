@@ -19,7 +19,7 @@ func writes() board {
 				query{"{{instance}}", `sum by (instance) (quorate_remote_write_inflight_bytes{$nodes})`}),
 			graph("Rejected senders", "reqps", "Requests without a valid token or password, or for another tenant. Normal is 0. Prometheus drops the samples of such requests.",
 				query{"{{reason}}", `sum by (reason) (rate(quorate_access_refused_total{$nodes}[$__rate_interval]))`}).stack(),
-			graph("Results by protocol", "reqps", "Requests by remote write, OTLP, InfluxDB's lines and imports. Deferred ones get a 503 on purpose, as HA standbys do. Normal is that none fails.",
+			graph("Results by protocol", "reqps", "Requests by remote write, OTLP, InfluxDB's lines and imports. Deferred ones get a 503 on purpose, as a tenant over its rate does. Normal is that none fails.",
 				query{"{{protocol}} {{result}}", `sum by (protocol, result) (rate(quorate_write_requests_total{$nodes}[$__rate_interval])) > 0`}).stack(),
 		}},
 		{"Samples", []panel{

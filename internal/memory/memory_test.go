@@ -48,7 +48,7 @@ var rows = []struct {
 	{"the page cache if memory is free", func(p *memory.Plan) int64 { return p.PageCache + ledgerOf(nil).SpareForPageCache(p) }},
 	{"`flush.max_total_memcache_bytes`", func(p *memory.Plan) int64 { return p.Memcaches }},
 	{"unflushed samples when the series take their whole share", func(p *memory.Plan) int64 { return p.Memcaches + full(p).SpareForMemcaches(p) }},
-	{"caches of relabelling, HA deduplication and metadata", func(p *memory.Plan) int64 { return p.WriteCaches }},
+	{"caches of relabelling, selectors and metadata", func(p *memory.Plan) int64 { return p.WriteCaches }},
 	{"counts of the [use of metrics](usage.md)", func(p *memory.Plan) int64 { return p.MetricUse }},
 	{"small seals together", func(p *memory.Plan) int64 { return p.SmallSeals }},
 	{"a list of series", func(p *memory.Plan) int64 { return p.List }},

@@ -67,7 +67,7 @@ type gateway struct {
 	client   *metasvc.Client
 	data     *dataPath
 	limits   *tenantLimits
-	pairs    *hatracker.Elections
+	pairs    *hatracker.Tracker
 	rules    *ruleService
 	meter    *usage.Meter
 	use      *metricUse

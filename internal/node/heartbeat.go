@@ -30,7 +30,7 @@ type heartbeat struct {
 	replicas *lifecycle.Manager
 	series   *seriesnode.Memory
 	vitals   *vitals.Recorder
-	pairs    *hatracker.Elections
+	pairs    *hatracker.Tracker
 	rates    *limits.Rates
 
 	// removed are the deleted tenants whose samples are being removed.
@@ -43,7 +43,6 @@ func (h *heartbeat) run(ctx context.Context) {
 	var looks sync.WaitGroup
 	defer looks.Wait()
 	_ = h.meta.Link.Beat(ctx, beatEvery, h.beat, func(answer metasvc.HeartbeatAnswer) { // returns ctx's error
-		h.pairs.Learn(answer.Pairs)
 		h.rates.Learn(answer.Nodes, answer.OtherDemands)
 		if h.removed.Store(&answer.Removed); len(answer.Removed) > 0 && !h.looking.Swap(true) {
 			looks.Go(func() {

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/replicas"
+	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/space"
@@ -90,7 +91,7 @@ type Node struct {
 	replicas   *lifecycle.Manager
 	data       *dataPath
 	memory     memory.Ledger
-	pairs      *hatracker.Elections
+	pairs      *hatracker.Tracker
 	vitals     *vitals.Recorder
 	costs      *usage.Collector
 	use        *metricUse
@@ -215,12 +216,13 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 	}
 	n.data = n.newDataPath(pool) //nolint:contextcheck // its background work ends with Close
 	n.pairs, err = hatracker.New(hatracker.Config{
-		Metadata: n.meta.Client, Querier: n.data.Reader.Querier, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
+		Metadata: router.ClientMeta{Client: n.meta.Client}, Router: n.data.router, Replicas: n.open, Querier: n.data.Reader.Querier,
+		MaxBytes: memoryPlan(&n.settings).Series / 3 * 2, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
 		return err
 	}
-	n.series.Serve(n.data.Writer.RouteCacheBytes)
+	n.series.Serve(func() int64 { return n.data.Writer.RouteCacheBytes() + n.pairs.Bytes() })
 	n.trackStorage()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{
@@ -233,6 +235,7 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 		return fmt.Errorf("register the metrics of tenants, series and certificates: %w", err)
 	}
 	n.data.register(n.member.port)
+	n.pairs.Register(n.member.port)
 	n.replicas.Register(n.member.port)
 	if err := errors.Join(n.openFollowing(), n.archive.openBackups(background, n.member, n.replicas, pool, n.handlers)); err != nil {
 		return err
@@ -273,7 +276,7 @@ func (n *Node) openReplicas(ctx context.Context, pool *workers.Pool) (err error)
 func (n *Node) newAdmin(ctx context.Context) *admin.API {
 	own := &reporter{
 		settings: &n.settings, status: n.status, meta: n.meta, host: n.member.host, links: n.member.links, replicas: n.replicas, open: n.open, series: n.series,
-		archive: n.archive, rules: n.rules, forwarders: n.forwarders, pairs: n.pairs, vitals: n.vitals,
+		archive: n.archive, rules: n.rules, forwarders: n.forwarders, vitals: n.vitals,
 		fitness: n.member.fitness, reloads: n.reloader.metrics, tokens: n.listeners.access.File(), writes: n.listeners.writes, certificates: n.certificates(),
 	}
 	return admin.New(admin.Config{

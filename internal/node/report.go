@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/fitness"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/links"
@@ -19,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/tenant/access"
-	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/serieslimit/seriesnode"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/metasvc"
@@ -40,7 +38,6 @@ type reporter struct {
 	archive    *archiver
 	rules      *ruleService
 	forwarders *forward.Forwarders
-	pairs      *hatracker.Elections
 	vitals     *vitals.Recorder
 	reloads    *reloadMetrics
 	tokens     *access.LiveFile
@@ -59,7 +56,6 @@ func (p *reporter) report(ctx context.Context) problems.Report {
 	}
 	r.Links = problems.ReportLinks(p.links.Doubted(), p.links.Matrix().Links()) // in this order, so that no verdict falls between them
 	r.Impaired = p.fitness.Impairments()
-	r.Pairs = p.pairWarnings()
 	r.RuleFiles = problems.RuleFiles(p.rules.files.Status())
 	r.Notifications = p.rules.notifications()
 	r.DataDir, r.MapVersion = p.absoluteDir(), p.meta.Client.Map().Version
@@ -109,17 +105,6 @@ func filesUsed() float64 {
 		open = int64(len(list))
 	}
 	return float64(open) / float64(limit.Cur)
-}
-
-// pairWarnings returns what HA deduplication has warned senders of lately.
-func (p *reporter) pairWarnings() map[quorate.TenantID]problems.PairWarning {
-	warnings := make(map[quorate.TenantID]problems.PairWarning)
-	for id, why := range p.pairs.Warnings() {
-		if name, ok := p.meta.Client.TenantName(id); ok {
-			warnings[id] = problems.PairWarning{Tenant: name, Why: why}
-		}
-	}
-	return warnings
 }
 
 // reportTokens adds the state of the tokens file to a report.

@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/access"
-	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
@@ -220,9 +219,6 @@ func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 	for _, r := range t.publicRoutes(writes) {
 		if r.refuse == nil {
 			r.refuse = func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }
-		}
-		if r.need == access.Write {
-			r.handler = haclaim.WithConnection(r.handler)
 		}
 		guard := t.listeners.access.Guard
 		if r.confinable {

@@ -34,7 +34,7 @@ type writeResults struct {
 func newWriteResults(r prometheus.Registerer, now func() time.Time) (writeResults, error) {
 	set := new(instruments.Set)
 	requests := set.CounterVec("quorate_write_requests_total",
-		"Write requests by protocol (remote_write, otlp, influx, import) and result: accepted (2xx), rejected (4xx), deferred (an intended 503, as for an HA standby) or failed (any other 5xx).",
+		"Write requests by protocol (remote_write, otlp, influx, import) and result: accepted (2xx), rejected (4xx), deferred (an intended 503, as for a tenant over its rate) or failed (any other 5xx).",
 		"protocol", "result")
 	return writeResults{requests, new(usage.Denials), now}, instruments.Register(r, *set...)
 }

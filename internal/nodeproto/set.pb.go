@@ -146,7 +146,8 @@ type SetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Set   uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
 	// With set.write a batch, with set.delete a deletion (docs/format/entry.md), with
-	// set.log a LogRequest, with set.writeknown a batch with fingerprints (docs/format/rpc.md).
+	// set.log a LogRequest, with set.writeknown a batch with fingerprints, with set.deduplicate
+	// samples of HA series (docs/format/rpc.md).
 	Command       []byte `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -212,7 +213,9 @@ type SetResponse struct {
 	IndexKey []byte `protobuf:"bytes,5,opt,name=index_key,json=indexKey,proto3" json:"index_key,omitempty"`
 	// Of set.writeknown: the ref of each fingerprint, or -1, minus that of the one before.
 	// If the set has all of them, the batch was proposed, and written has its result.
-	Found         []int32 `protobuf:"zigzag32,6,rep,packed,name=found,proto3" json:"found,omitempty"`
+	Found []int32 `protobuf:"zigzag32,6,rep,packed,name=found,proto3" json:"found,omitempty"`
+	// Of set.deduplicate: which samples of HA series are stored (docs/format/rpc.md).
+	Fates         []byte `protobuf:"bytes,7,opt,name=fates,proto3" json:"fates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -285,6 +288,13 @@ func (x *SetResponse) GetIndexKey() []byte {
 func (x *SetResponse) GetFound() []int32 {
 	if x != nil {
 		return x.Found
+	}
+	return nil
+}
+
+func (x *SetResponse) GetFates() []byte {
+	if x != nil {
+		return x.Fates
 	}
 	return nil
 }
@@ -852,14 +862,15 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\n" +
 	"SetRequest\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
-	"\acommand\x18\x02 \x01(\fR\acommand\"\x91\x02\n" +
+	"\acommand\x18\x02 \x01(\fR\acommand\"\xa7\x02\n" +
 	"\vSetResponse\x122\n" +
 	"\arefusal\x18\x01 \x01(\v2\x18.quorate.node.v1.RefusalR\arefusal\x126\n" +
 	"\awritten\x18\x02 \x01(\v2\x1c.quorate.node.v1.BatchResultR\awritten\x127\n" +
 	"\adeleted\x18\x03 \x01(\v2\x1d.quorate.node.v1.DeleteResultR\adeleted\x12*\n" +
 	"\x03log\x18\x04 \x01(\v2\x18.quorate.node.v1.LogPartR\x03log\x12\x1b\n" +
 	"\tindex_key\x18\x05 \x01(\fR\bindexKey\x12\x14\n" +
-	"\x05found\x18\x06 \x03(\x11R\x05found\"S\n" +
+	"\x05found\x18\x06 \x03(\x11R\x05found\x12\x14\n" +
+	"\x05fates\x18\a \x01(\fR\x05fates\"S\n" +
 	"\n" +
 	"LogRequest\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +

@@ -1,6 +1,10 @@
 package wire
 
-import "github.com/quorate/quorate/internal/tenant/ledger"
+import (
+	"errors"
+
+	"github.com/quorate/quorate/internal/tenant/ledger"
+)
 
 // SeriesKey is a keyed 128-bit hash of the bytes in which a sender encodes a series'
 // labels. It is the key of the writer's route cache. It is valid only in one process
@@ -72,7 +76,8 @@ func (r *WriteRequest) RowsOf(position int) (from, to RequestSeries) {
 // Without returns a copy that lacks the marked rows. Its series keep their positions, by which Labels finds them.
 func (r *WriteRequest) Without(floats, histograms, exemplars []bool) *WriteRequest {
 	out := *r
-	out.Series, out.Timestamps, out.Values, out.StartTimestamps, out.Histograms, out.Exemplars = nil, nil, nil, nil, nil, nil
+	out.Series, out.StartTimestamps, out.Histograms, out.Exemplars = make([]RequestSeries, 0, len(r.Series)), nil, nil, nil
+	out.Timestamps, out.Values = make([]int64, 0, len(r.Timestamps)), make([]float64, 0, len(r.Values))
 	for i := range r.Series {
 		from, to := r.RowsOf(i)
 		out.Timestamps = appendUnmarked(out.Timestamps, r.Timestamps, floats, from.FloatEnd, to.FloatEnd)
@@ -122,11 +127,15 @@ type RequestExemplar struct {
 // held at a time, however large the request is.
 const HeldLabelBytes = 4 << 20
 
+// ErrWithheld is the error of a LabelSource for a series whose rows its caller stores by another request.
+// They are left out, and count neither as stored nor as refused.
+var ErrWithheld = errors.New("the series is withheld")
+
 // LabelSource parses the labels of a request's series on demand.
 type LabelSource interface {
 	// CanonicalLabels appends the canonical encoding of series i's labels to dst. Its
 	// errors are of kind Invalid and name the series and the violated rule, or of kind
-	// Unavailable if there is no memory for the labels.
+	// Unavailable if there is no memory for the labels, or ErrWithheld.
 	CanonicalLabels(dst []byte, i int) ([]byte, error)
 }
 

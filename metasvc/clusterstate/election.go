@@ -9,7 +9,7 @@ import (
 // ElectionID is the number of an Election. It is never reused.
 type ElectionID uint64
 
-// Election says which of several Prometheus servers with the same series is stored. The
+// Election says which of several Prometheus servers with the same series is preferred. The
 // servers of one group, such as an HA pair, call themselves its replicas (PROTOCOL 28).
 type Election struct {
 	ID     ElectionID

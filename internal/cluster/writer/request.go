@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -197,9 +198,11 @@ func (q *request) labels(series int32) (canonical []byte, ok bool) {
 	grown, err := q.in.Labels.CanonicalLabels(q.arena, int(series))
 	if err != nil {
 		q.skip[series] = true
-		if quorate.KindOf(err) == quorate.Unavailable {
+		switch {
+		case errors.Is(err, wire.ErrWithheld):
+		case quorate.KindOf(err) == quorate.Unavailable:
 			q.fail(err)
-		} else {
+		default:
 			q.refuseSeries(series, err)
 		}
 		return nil, false

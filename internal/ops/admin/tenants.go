@@ -233,7 +233,7 @@ func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 type Pair struct {
 	Tenant  string `json:"tenant"`
 	Cluster string `json:"cluster"`
-	// Replica is the elected server, whose samples are stored.
+	// Replica is the elected server. It owns the series that several servers send.
 	Replica string `json:"replica"`
 	// Since is the sample time from which it counts.
 	Since string `json:"since"`

@@ -67,11 +67,9 @@ func remedyOf(reason ledger.Reason) string {
 	case ledger.Retention, ledger.PastBound:
 		return "Correct the clock of the sender, or the unit of its timestamps. If the times are right, extend the bound that the example names."
 	case ledger.Conflict, ledger.LateConflict:
-		return "Two sources write the same series. Give them a label that tells them apart, or turn on HA deduplication if they are a pair."
+		return "Two sources write the same series. Give them a label that tells them apart, or the labels cluster and __replica__ if they are an HA pair."
 	case ledger.TokenSelectors:
 		return "Give these series the labels that the token's selectors need, drop them in the sender, or use a token with wider selectors."
-	case ledger.InvalidPair:
-		return "Correct the labels of the HA pair, or raise the limit that the example names."
 	case ledger.NoRoom, ledger.NoBucket, ledger.Sealing:
 		return "Send old samples apart from current ones, for example with quorate import. They then wait for their day instead."
 	case ledger.SeriesPerLabelSet:

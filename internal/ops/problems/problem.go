@@ -181,7 +181,6 @@ func Find(p Picture) (list []Problem, short int) {
 	f.tenants()
 	f.tokens()
 	f.denials()
-	f.pairs()
 	return sorted(f.list), f.short
 }
 

@@ -33,9 +33,6 @@ func ForOperators(found []Problem) []Problem {
 	list = abridge(list, rulesPrefix, func(left int) Problem {
 		return Problem{What: "Rules of " + moreTenants(left) + " fail", Effect: rulesEffect, Todo: rulesTodo}
 	})
-	list = abridge(list, pairsPrefix, func(left int) Problem {
-		return Problem{What: "HA deduplication cannot match some series of " + moreTenants(left), Effect: pairsEffect, Todo: pairsTodo}
-	})
 	list = abridge(list, labelSetPrefix, func(left int) Problem {
 		return Problem{
 			What: "Further label sets of " + counted(left, "tenant", "tenants") + " are near their limit", Effect: "At the limit, their new series are not stored.",
@@ -83,7 +80,7 @@ func ForTenants(found []Problem, covers func(...quorate.TenantID) bool) []Proble
 			p.Todo, p.Command = "If you need those series for longer, tell an operator.", ""
 		case is(cutShortPrefix):
 			p.Todo, p.Command = "Shorten their ranges and offsets, or ask an operator for a longer retention.", ""
-		case !is(rulesPrefix) && !is(pairsPrefix):
+		case !is(rulesPrefix):
 			p.Todo, p.Command = "Send less, or ask an operator for a higher limit.", ""
 		}
 	}

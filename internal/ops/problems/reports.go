@@ -36,8 +36,6 @@ type Report struct {
 	// Disagreeing are the open sets whose replica on the node differs from another one, while no
 	// majority has the same samples.
 	Disagreeing []quorate.ReplicaSetID `json:"disagreeing,omitempty"`
-	// Pairs are the recent warnings of HA deduplication.
-	Pairs map[quorate.TenantID]PairWarning `json:"pairs,omitempty"`
 	// Tokens is the tokens file that is in effect.
 	Tokens TokensFile `json:"tokens,omitzero"`
 	// Denied are the clients whose writes have lately got a 401, 403 or 404.

@@ -1,17 +1,19 @@
-// Package hatracker decides which of several Prometheus servers with the same series is stored.
+// Package hatracker stores each series of an HA pair from one server at a time, and drops only the
+// other servers' copies (PROTOCOL 28).
 //
-// Such servers, usually an HA pair, are the replicas of one group. The metadata say for
-// each group from which sample time on each replica was elected, so all nodes choose alike
-// (PROTOCOL 28). A replica's samples of its own period are stored.
+// The servers may send to different nodes, so one node judges each series: the leader of the set that
+// takes its current samples (leaders.go). That node's table (table.go) remembers the server that owns
+// the series, and keeps the standbys' samples that are newer than the owner's (series.go). If the
+// owner is overdue, a standby takes over, and these samples are stored after all. So no sender waits.
 //
-// For the others, the nodes track the span of sample times that is stored of the elected replica
-// (sight.go). A sample within the span is dropped. One after it stays with its sender, until the
-// span reaches it or the sender is elected (standby.go). One before it is looked up in the
-// storage (copies.go). senders.go finds the group of series that have labels of their own.
+// The table is only a cache. A node that begins to judge a series reads it from the storage, and so
+// it does for samples from before the owner's current run (gaps.go).
 //
-// Replicas that share a queue cannot wait for each other (relay.go). Their samples are dropped for
-// the whole failover time after the span, and a later one starts an election.
+// The metadata elect one server of each HA cluster (elections.go). It gets the series that several
+// servers send, so that the series of a target, such as the buckets of a histogram, stay together.
 //
-// Wrong labels and different targets cause warnings, but change no verdict. Some show in one request
-// (labels.go), and the others only in the storage (watchlist.go, audit.go).
+// Invariants:
+//   - A sample is dropped only if its series has another server's samples of that time, or while it
+//     is kept for a failover.
+//   - The first sample of a new owner is later than all samples of the one before.
 package hatracker

@@ -1,314 +1,235 @@
 package hatracker
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"log/slog"
+	"iter"
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/haclaim"
 	"github.com/quorate/quorate/metasvc"
 )
 
+// An election only says which server is preferred. No sample waits for one, and none is lost without one.
+
 const (
-	// proposeEvery is the shortest pause between two proposals for a group.
-	proposeEvery = time.Second
 	// proposeTimeout limits how long a request waits for the answer to a proposal.
-	proposeTimeout = 2 * time.Second
-	// retryAfter is when a sender should send deferred samples again. An election takes
-	// about as long.
-	retryAfter = 2 * time.Second
-	// longAgo is how far back the clock of Elections reaches.
-	longAgo = 24 * time.Hour
+	proposeTimeout = time.Second
+	// proposeEvery is the pause between two proposals of a successor.
+	proposeEvery = time.Second
+	// pauseAfterTimeout is the pause of all proposals after one without an answer.
+	pauseAfterTimeout = 10 * time.Second
 )
 
-// Metadata gives access to the elections. *metasvc.Client implements it.
-type Metadata interface {
-	// Map returns the newest map. It is never nil.
-	Map() *metasvc.Map
-	// MapCurrent reports whether the map lease holds.
-	MapCurrent() bool
-	// Elect proposes a replica, and returns when Map has the result.
-	Elect(ctx context.Context, command metasvc.Elect) (metasvc.ElectionResult, error)
+// elections is what this node knows about the elected servers.
+type elections struct {
+	mu     sync.Mutex
+	rounds map[roundKey]*round
+	// paused is the time until which the node makes no proposals.
+	paused time.Time
 }
 
-// Config configures Elections.
-type Config struct {
-	Metadata Metadata
-	// Querier reads the stored samples of a tenant.
-	Querier func(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
-	// Now is the clock. Its readings must include monotonic time. Nil means time.Now.
-	Now func() time.Time
-	// Logger receives the log. Nil discards it.
-	Logger *slog.Logger
-	// Registerer receives the metrics. If it is nil, they are not registered.
-	Registerer prometheus.Registerer
+// roundKey identifies a round of an election, in which one server is elected.
+type roundKey struct {
+	election metasvc.ElectionID
+	number   uint64
 }
 
-// replica is the sender of a request.
-type replica struct {
-	sender
-	timing timing
-	// maxGroups is the maximum number of groups of the tenant. 0 means no limit.
-	maxGroups int
-	// oldest, newest and early are as in haclaim.Claim.
-	oldest, newest, early int64
-	// connection and forwarded are as in haclaim.Request.
-	connection haclaim.Connection
-	forwarded  bool
+type round struct {
+	tenant  quorate.TenantID
+	cluster string
+	// stored and early are the last spans that this node has stored of the elected server. Early samples are more
+	// than the failover time ahead of the clock. grown is when either last grew, or zero.
+	stored, early metasvc.SampleSpan
+	grown         time.Time
 
-	// companion is the newest sample of the elected replica in the same request, or None. relayed means
-	// that the replicas share a queue. Elections.judge sets both.
-	companion int64
-	relayed   bool
+	// successor has taken a series over. It is proposed from the time next on until the time until, and the
+	// metadata leader agrees if no node has stored newer samples of the elected server for the duration silence.
+	successor   string
+	silence     time.Duration
+	next, until time.Time
 }
 
-// last returns the sample time that the sender has reached. Early samples count only if there
-// are no others: beside others, they come from a target's clock and not from the sender's.
-func (r *replica) last() int64 { return lastOf(r.newest, r.early) }
-
-func lastOf(newest, early int64) int64 {
-	if newest == haclaim.None {
-		return early
+// roundLocked returns the current round of an election.
+func (e *elections) roundLocked(election *metasvc.Election) *round {
+	key := roundKey{election.ID, election.Round}
+	if e.rounds[key] == nil {
+		e.rounds[key] = &round{tenant: election.Tenant, cluster: election.Group}
 	}
-	return newest
+	return e.rounds[key]
 }
 
-// Elections tells whose samples are stored. It is safe for concurrent use.
-type Elections struct {
-	meta    Metadata
-	querier func(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
-	now     func() time.Time
-	started time.Time
-	lease   lease
-	logger  *slog.Logger
-	metrics *metrics
-
-	// sights has a *sight for each round that matters. Report removes the others.
-	sights sync.Map
-	// relays has a *relay for each ElectionID.
-	relays sync.Map
-	// homes have sent the metric up, and mixed have shared a request with another home. guests
-	// have followed a home. filling have had samples stored outside their own periods. strangers
-	// have shared a request with another replica, without being a home.
-	homes, mixed, guests, filling, strangers recent
-	// watchlists has a *watchlist for each watchKey. audits are those that wait for Run.
-	watchlists     sync.Map
-	watchlistCount atomic.Int64
-	audits         chan *audit
-	// warnings has a warning for each TenantID.
-	warnings sync.Map
-}
-
-// New returns Elections that have seen no samples yet.
-func New(cfg Config) (*Elections, error) {
-	e := &Elections{meta: cfg.Metadata, querier: cfg.Querier, now: cfg.Now, logger: cfg.Logger, audits: make(chan *audit, maxAudits)}
-	if e.now == nil {
-		e.now = time.Now
-	}
-	e.logger = cmp.Or(e.logger, slog.New(slog.DiscardHandler))
-	e.started, e.lease.current = e.now(), cfg.Metadata.MapCurrent
-	var err error
-	if e.metrics, err = newMetrics(cfg.Registerer); err != nil {
-		return nil, fmt.Errorf("metrics of the HA tracker: %w", err)
-	}
-	return e, nil
-}
-
-// clock returns the time since a day before the start.
-func (e *Elections) clock(now time.Time) time.Duration { return now.Sub(e.started) + longAgo }
-
-// judge returns the verdict on a replica's samples in one request. If the request has several
-// replicas, all has their claims.
-func (e *Elections) judge(ctx context.Context, r *replica, all map[sender]*haclaim.Claim) haclaim.Verdict {
-	for {
-		m, now := e.meta.Map(), e.now()
-		if err := checkClock(m, r, now); err != nil {
-			return haclaim.Verdict{Err: err}
-		}
-		election := m.Election(r.tenant, r.group)
-		if election == nil {
-			if err := e.begin(ctx, r); err != nil {
-				return haclaim.Verdict{Err: err}
+// serversOf divides the series of a request into runs with equal HA labels.
+func serversOf(r *haclaim.Request) iter.Seq[[]haclaim.Series] {
+	return func(yield func([]haclaim.Series) bool) {
+		for rest := r.Series; len(rest) > 0; {
+			n := 1
+			for n < len(rest) && rest[n].Cluster == rest[0].Cluster && rest[n].Replica == rest[0].Replica {
+				n++
 			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// electedOf returns the elected server of an HA cluster, or "".
+func electedOf(m *metasvc.Map, tenant quorate.TenantID, cluster string) string {
+	if election := m.Election(tenant, cluster); election != nil {
+		return election.Current().Replica
+	}
+	return ""
+}
+
+// electFirst elects the first server of each new HA cluster of a request, as far as the limits allow.
+// Prometheus does not overwrite a series' own cluster label, so beside other values, only one with the metric up counts.
+func (t *Tracker) electFirst(ctx context.Context, r *haclaim.Request) {
+	alone := !slices.ContainsFunc(r.Series, func(s haclaim.Series) bool { return s.Cluster != r.Series[0].Cluster })
+	for run := range serversOf(r) {
+		m := t.meta.Map()
+		if m.Election(r.Tenant, run[0].Cluster) != nil || run[0].Replica == "" {
 			continue
 		}
-		current, s := election.Current(), e.sightOf(election, e.clock(now))
-		elected := current.Replica == r.name
-		r.companion = haclaim.None
-		if c := all[sender{r.tenant, r.group, current.Replica}]; c != nil && !elected {
-			r.companion = lastOf(c.Newest, c.Early)
+		if !alone && !slices.ContainsFunc(run, func(s haclaim.Series) bool { return s.Up }) {
+			continue
 		}
-		r.relayed = s.relay.observe(e.clock(now), r)
-		if elected {
-			s.receive(e.clock(now), r)
-			// The order matters (PROTOCOL 28). If the map has no later election after the
-			// samples were noted, the report under such a map will contain them.
-			if next := e.meta.Map(); next != m && next.Election(r.tenant, r.group) != election {
-				continue
-			}
-		}
-		var v haclaim.Verdict
-		last, early, covered := r.last(), r.newest == haclaim.None, int64(math.MaxInt64)
-		switch {
-		case !e.lease.holds(now):
-			v.Err = e.deferred("cluster %q: this node does not reach the metadata leader, which may have elected another replica than %q", r.group, current.Replica)
-		case !election.Settled(max(r.newest, r.early)):
-			v.Err = e.deferred("cluster %q: replica %q is being elected", r.group, current.Replica)
-		case last == haclaim.None: // there are only exemplars
-		case elected:
-			v.Stored = func() { s.confirm(e.clock(e.now()), last, early) }
-		case last >= current.From:
-			covered, v.Err = e.standBy(ctx, r, election, s.compare(e.clock(now), now.UnixMilli(), r))
-		}
-		if !elected || len(election.Turns) > 1 {
-			v.Fate = fates(election, r.name, covered)
-		}
-		return v
-	}
-}
-
-// fates judges the samples of a replica. The elected one's are known to be stored from covered on.
-func fates(election *metasvc.Election, name string, covered int64) func(int64) haclaim.Fate {
-	current := election.Current()
-	from, usual := max(covered, current.From), haclaim.Drop
-	if current.Replica == name {
-		from, usual = current.From, haclaim.Store
-	}
-	return func(t int64) haclaim.Fate {
-		switch {
-		case t >= from:
-			return usual
-		case election.Stores(name, t):
-			return haclaim.Store
-		}
-		return haclaim.LookUp
-	}
-}
-
-// checkClock rejects a request that is further ahead than any policy accepts. Its sender must
-// neither be elected nor wait until that time comes.
-func checkClock(m *metasvc.Map, r *replica, now time.Time) error {
-	accepts := func(p *metasvc.Policy) bool { return r.early <= now.Add(p.FutureBound).UnixMilli() }
-	if r.newest != haclaim.None || slices.ContainsFunc(m.Policies(), accepts) || len(m.Policies()) == 0 {
-		return nil
-	}
-	return quorate.Errorf(quorate.Invalid, "sample time %s is further in the future than buckets.future_bound allows; check the clock of replica %q of cluster %q",
-		quorate.FormatTime(r.early), r.name, r.group)
-}
-
-// deferred returns the error for samples that the sender must keep.
-func (e *Elections) deferred(format string, args ...any) error {
-	e.metrics.deferred.Inc()
-	return &quorate.Error{Kind: quorate.Unavailable, Err: fmt.Errorf(format, args...), RetryAfter: retryAfter}
-}
-
-func (e *Elections) sightOf(election *metasvc.Election, now time.Duration) *sight {
-	key := round{election.ID, election.Round}
-	if s, ok := e.sights.Load(key); ok {
-		return s.(*sight)
-	}
-	q, _ := e.relays.LoadOrStore(election.ID, &relay{tenant: election.Tenant, group: election.Group})
-	s, _ := e.sights.LoadOrStore(key, newSight(election, q.(*relay), e.started, now))
-	return s.(*sight)
-}
-
-// begin elects the first replica of a group, unless another node has done so.
-func (e *Elections) begin(ctx context.Context, r *replica) error {
-	command := e.command(r)
-	if err := e.meta.Map().CheckElect(command); err != nil {
-		return err
-	}
-	return e.elect(ctx, command)
-}
-
-// standBy returns from which time on the samples of a replica that is not elected can be dropped.
-// It returns an error if they may be needed, and proposes the replica when that is due.
-func (e *Elections) standBy(ctx context.Context, r *replica, election *metasvc.Election, s standing) (int64, error) {
-	if s.accepted {
-		return s.start, nil
-	}
-	if s.propose {
-		command := e.command(r)
-		command.Round, command.From, command.Failover = election.Round, s.from, s.silence
-		if err := e.elect(ctx, command); err != nil {
-			return 0, err
+		if command := t.command(r, &run[0]); m.CheckElect(command) == nil {
+			t.propose(ctx, command)
 		}
 	}
-	return 0, e.deferred("cluster %q, replica %q: the elected replica %q has not reached %s yet, so %w",
-		r.group, r.name, election.Current().Replica, quorate.FormatTime(r.last()), haclaim.ErrStandby)
 }
 
-func (e *Elections) command(r *replica) metasvc.Elect {
-	return metasvc.Elect{Tenant: r.tenant, Group: r.group, Replica: r.name, MaxGroups: r.maxGroups, Now: e.now().UnixMilli(), Failover: time.Duration(r.timing)}
+// electSuccessors proposes the servers of a request that have lately taken a series over. q has the answers.
+func (t *Tracker) electSuccessors(ctx context.Context, r *haclaim.Request, q *question) {
+	m, claims := t.meta.Map(), q.claims
+	for run := range serversOf(r) {
+		var silence int64
+		for i := range run {
+			silence = max(silence, claims[i].silence)
+		}
+		claims = claims[len(run):]
+		election := m.Election(r.Tenant, run[0].Cluster)
+		if election == nil || election.Current().Replica == run[0].Replica {
+			continue
+		}
+		command := t.command(r, &run[0])
+		command.Round = election.Round
+		var due bool
+		if command.Failover, due = t.elections.nominate(election, command.Replica, time.Duration(silence)*time.Millisecond, t.now()); due {
+			t.propose(ctx, command)
+		}
+	}
 }
 
-func (e *Elections) elect(ctx context.Context, command metasvc.Elect) error {
+// nominate reports whether a server is to be proposed now, and after which silence. A silence above 0 makes it the successor.
+func (e *elections) nominate(election *metasvc.Election, replica string, silence time.Duration, now time.Time) (_ time.Duration, due bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.roundLocked(election)
+	if silence > 0 {
+		// The silence of the whole server begins with the last of its series, and a new metadata leader starts to count anew.
+		r.successor, r.silence, r.until = replica, silence, now.Add(4*silence)
+	}
+	if r.successor != replica || now.Before(r.next) || now.After(r.until) {
+		return 0, false
+	}
+	r.next = now.Add(proposeEvery)
+	return r.silence, true
+}
+
+func (t *Tracker) command(r *haclaim.Request, s *haclaim.Series) metasvc.Elect {
+	return metasvc.Elect{Tenant: r.Tenant, Group: s.Cluster, Replica: s.Replica, MaxGroups: r.Options.Max, Now: t.now().UnixMilli()}
+}
+
+// propose proposes a server. A later request repeats a proposal that fails.
+func (t *Tracker) propose(ctx context.Context, command metasvc.Elect) {
+	e := &t.elections
+	e.mu.Lock()
+	paused := t.now().Before(e.paused)
+	e.mu.Unlock()
+	if paused {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	result, err := e.meta.Elect(ctx, command)
-	if quorate.KindOf(err) == quorate.Unavailable && err != nil {
-		return e.deferred("%w", err)
+	result, err := t.meta.Elect(ctx, command)
+	switch {
+	case err == nil && result.Elected:
+		t.metrics.elections.Inc()
+		t.logger.Info("replica elected", "tenant_id", command.Tenant, "cluster", command.Group, "replica", command.Replica)
+	case err != nil && ctx.Err() != nil:
+		e.mu.Lock()
+		e.paused = t.now().Add(pauseAfterTimeout)
+		e.mu.Unlock()
 	}
-	if err != nil {
-		return err
-	}
-	if result.Elected {
-		e.metrics.elections.Inc()
-		e.logger.Info("replica elected", "tenant_id", command.Tenant, "cluster", command.Group, "replica", command.Replica)
-	}
-	return nil
 }
 
-// Report adds to a heartbeat what this node has stored of elected replicas. The
-// heartbeat's MapVersion must already be set: the leader relies on that order.
-func (e *Elections) Report(beat metasvc.Heartbeat) metasvc.Heartbeat {
-	now := e.clock(e.now())
-	beat.Watched = now - longAgo
-	for _, r := range []*recent{&e.homes, &e.mixed, &e.guests, &e.filling, &e.strangers} {
-		r.expire(e.now())
+// Stored implements haclaim.Judge. It notes how far the elected servers have come.
+func (t *Tracker) Stored(r *haclaim.Request) {
+	if r.Import {
+		return
 	}
-	e.sights.Range(func(k, v any) bool {
-		key, s := k.(round), v.(*sight)
-		// A sight may be younger than any map that was read before Range came to it.
-		if !matters(e.meta.Map().Election(s.tenant, s.group), key) {
-			e.sights.Delete(key)
-			return true
+	m, now, timing := t.meta.Map(), t.now(), timingOf(r)
+	gap := time.Duration(timing.patience(0)) * time.Millisecond
+	for run := range serversOf(r) {
+		election := m.Election(r.Tenant, run[0].Cluster)
+		if election == nil || election.Current().Replica != run[0].Replica {
+			continue
 		}
-		p, has, wants := s.report(now, key)
-		if wants {
-			beat.WantedPairs = append(beat.WantedPairs, metasvc.PairBeat{Election: key.election, Round: key.number})
+		stored, early := newestOf(run, now.UnixMilli()+int64(timing))
+		t.elections.mu.Lock()
+		round := t.elections.roundLocked(election)
+		if stored.Last() > round.stored.Last() || early.Last() > round.early.Last() {
+			round.stored, round.early, round.grown = round.stored.Join(stored, gap), round.early.Join(early, gap), now
 		}
-		if has {
-			beat.Pairs = append(beat.Pairs, p)
+		t.elections.mu.Unlock()
+	}
+}
+
+// newestOf returns the times of the newest stored samples up to a horizon (ms), and after it.
+func newestOf(run []haclaim.Series, horizon int64) (stored, early metasvc.SampleSpan) {
+	for i := range run {
+		for j := range run[i].Samples {
+			x, newest := &run[i].Samples[j], &stored
+			if x.Time > horizon {
+				newest = &early
+			}
+			if x.Fate == haclaim.Store && x.Time > newest.Last() && x.Time < math.MaxInt64 {
+				*newest = metasvc.SampleSpan{Start: x.Time, End: x.Time + 1}
+			}
 		}
-		return true
-	})
+	}
+	return stored, early
+}
+
+// Report adds to a heartbeat what this node has stored of elected servers.
+func (t *Tracker) Report(beat metasvc.Heartbeat) metasvc.Heartbeat {
+	now := t.now()
+	beat.Watched = now.Sub(t.started)
+	t.elections.mu.Lock()
+	defer t.elections.mu.Unlock()
+	m := t.meta.Map() // under the lock, so that it is not older than any round
+	for key, r := range t.elections.rounds {
+		switch {
+		case !matters(m.Election(r.tenant, r.cluster), key):
+			delete(t.elections.rounds, key)
+		case !r.grown.IsZero():
+			beat.Pairs = append(beat.Pairs, metasvc.PairBeat{
+				Election: key.election, Round: key.number, Age: now.Sub(r.grown), Newest: r.stored.Last(), HasSpans: true, Stored: r.stored, Early: r.early,
+			})
+		}
+	}
 	slices.SortFunc(beat.Pairs, metasvc.PairBeat.Compare)
 	return beat
 }
 
 // matters reports whether anybody needs to know about a round: the current one, and the
 // one before while the current one is pending.
-func matters(e *metasvc.Election, r round) bool {
+func matters(e *metasvc.Election, r roundKey) bool {
 	return e != nil && e.ID == r.election && (r.number >= e.Round || r.number+1 == e.Round && e.Pending)
-}
-
-// Learn takes the answer to the WantedPairs of a heartbeat.
-func (e *Elections) Learn(known []metasvc.PairBeat) {
-	now := e.clock(e.now())
-	for _, p := range known {
-		if s, ok := e.sights.Load(round{p.Election, p.Round}); ok {
-			s.(*sight).learn(now, p)
-		}
-	}
 }

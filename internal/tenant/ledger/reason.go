@@ -17,7 +17,7 @@ const (
 	// Relabelled and NoHistograms are samples that an option of the tenant drops.
 	Relabelled   Reason = "metric_relabel_configs"
 	NoHistograms Reason = "drop_native_histograms"
-	// Standby is a sample of the server of an HA pair that is not elected.
+	// Standby is a sample of an HA pair whose series is stored from the other server.
 	Standby Reason = "ha_standby"
 	// OtherScraper is an imported sample at a time that its series has from another scraper.
 	OtherScraper Reason = "other_scraper"
@@ -40,7 +40,6 @@ const (
 	InvalidPoint      Reason = "invalid_otlp_point"
 	Labels            Reason = "labels"
 	InvalidHistogram  Reason = "invalid_histogram"
-	InvalidPair       Reason = "invalid_pair"
 	TokenSelectors    Reason = "token_selectors"
 	PastBound         Reason = "past_grace_period"
 	FutureBound       Reason = "creation_grace_period"

@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate"
@@ -38,6 +39,7 @@ func (b *Book) Limits(tenant quorate.TenantID, version Version, read func() (com
 	l.Apply(common)
 	l.Apply(own)
 	l.LabelRules, l.HasDeltas = rulesOf(common, own), version.HasDeltas
+	l.Pairs.Chosen = slices.ContainsFunc(slices.Concat(common, own), func(o Override) bool { return o.Name == acceptPairs })
 	b.pages.Store(tenant, &page{version, &l})
 	return &l
 }

@@ -70,13 +70,14 @@ type Limits struct {
 
 // Pairs says how Prometheus servers that scrape the same targets are recognized.
 type Pairs struct {
-	Enabled bool
+	// Chosen means that an override sets Enabled.
+	Enabled, Chosen bool
 	// ClusterLabel has the same value on the servers of a pair, and ReplicaLabel a
 	// different one on each.
 	ClusterLabel, ReplicaLabel string
-	// Max is the maximum number of pairs.
+	// Max is the maximum number of pairs with an election.
 	Max int
-	// Failover is how long the stored server must be silent before another replaces it.
+	// Failover is how far another server's samples of a series must be ahead before it takes the series over.
 	Failover model.Duration
 }
 
@@ -87,7 +88,7 @@ const MinFailover = model.Duration(10 * time.Second)
 // Defaults are the values of a tenant without overrides. The labels of pairs, their number
 // and their failover are Mimir's.
 func Defaults() Limits {
-	return Limits{Pairs: Pairs{ClusterLabel: "cluster", ReplicaLabel: "__replica__", Max: 100, Failover: model.Duration(30 * time.Second)}}
+	return Limits{Pairs: Pairs{Enabled: true, ClusterLabel: "cluster", ReplicaLabel: "__replica__", Max: 100, Failover: model.Duration(30 * time.Second)}}
 }
 
 // Retention is the name of the option for a tenant's retention. The metadata have a field
@@ -96,6 +97,9 @@ const Retention = "compactor_blocks_retention_period"
 
 // UseStartTimestamps is the name of the option for Limits.StartTimestamps.
 const UseStartTimestamps = "use_start_timestamps"
+
+// acceptPairs is the name of the option for Pairs.Enabled.
+const acceptPairs = "accept_ha_samples"
 
 // limit is one limit or option.
 type limit struct {
@@ -126,11 +130,11 @@ var all = []limit{
 	{"past_grace_period", "How old a sample may be when it arrives (400 above).", func(l *Limits) any { return &l.PastBound }, false, 0},
 	{"drop_exemplars", "Drops all exemplars.", func(l *Limits) any { return &l.NoExemplars }, false, 0},
 	{"drop_native_histograms", "Drops all native histograms.", func(l *Limits) any { return &l.NoHistograms }, false, 0},
-	{"accept_ha_samples", "Turns on [HA deduplication](ha-deduplication.md).", func(l *Limits) any { return &l.Pairs.Enabled }, true, 0},
+	{acceptPairs, "[HA deduplication](ha-deduplication.md) of series with both HA labels; `true` by default.", func(l *Limits) any { return &l.Pairs.Enabled }, true, 0},
 	{"ha_cluster_label", "The label that names an HA cluster; `cluster` by default.", func(l *Limits) any { return &l.Pairs.ClusterLabel }, true, 0},
 	{"ha_replica_label", "The label that names a server in it; `__replica__` by default. It is removed.", func(l *Limits) any { return &l.Pairs.ReplicaLabel }, true, 0},
-	{"ha_max_clusters", "HA clusters (400 above); 100 by default.", func(l *Limits) any { return &l.Pairs.Max }, false, 0},
-	{"ha_tracker_failover_timeout", "How long the elected server must be silent before a failover: 30 s by default, at least 10 s.", func(l *Limits) any { return &l.Pairs.Failover }, false, MinFailover},
+	{"ha_max_clusters", "HA clusters with an elected server; 100 by default. Further ones are deduplicated without an election.", func(l *Limits) any { return &l.Pairs.Max }, false, 0},
+	{"ha_tracker_failover_timeout", "How long a series must lack its server's samples before a failover: 30 s by default, at least 10 s.", func(l *Limits) any { return &l.Pairs.Failover }, false, MinFailover},
 	{"drop_labels", "Labels that are removed from every series, after `metric_relabel_configs`.", func(l *Limits) any { return &l.DropLabels }, true, 0},
 	{"metric_relabel_configs", "Prometheus relabelling of every series. Rules can read the tenant's name in `__meta_tenant_id`. Dropped series are no error.", func(l *Limits) any { return &l.Relabel }, true, 0},
 	{"max_fetched_series_per_query", "Series that a query returns, or that Prometheus' engine reads for its [fallbacks](queries.md#why-a-query-is-slow) (422 above). Other series that it aggregates or joins do not count. `/series`, label APIs, remote read and exports are exempt.", func(l *Limits) any { return &l.MaxQuerySeries }, false, 0},
@@ -179,7 +183,7 @@ func (l *Limits) Number(name string) float64 {
 func (l *Limits) HasRates() bool { return l.IngestionRate != 0 || l.RequestRate != 0 }
 
 // ConcernSamples reports whether any option decides about single samples or changes
-// labels. Without one, a write request is not looked at again.
+// labels. Without one, a write request is not looked at again, except for its series with both HA labels.
 func (l *Limits) ConcernSamples() bool {
 	return l.LabelRules != 0 || l.PastBound != 0 || l.FutureBound != 0 || l.NoExemplars || l.NoHistograms
 }

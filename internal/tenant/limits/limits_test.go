@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,7 +99,7 @@ func TestEveryFieldHasALimit(t *testing.T) {
 			name := path + v.Type().Field(i).Name
 			if v.Field(i).Kind() == reflect.Struct {
 				list(v.Field(i), name+".")
-			} else if name != "LabelRules" && name != "HasDeltas" { // the Book derives these
+			} else if !slices.Contains([]string{"LabelRules", "HasDeltas", "Pairs.Chosen"}, name) { // the Book derives these
 				fields[v.Field(i).Addr().Interface()] = name
 			}
 		}

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Deferral tells an intended 503 from a failure, in whatever format the sender gets it. The standby of
-// an HA pair and a sender over its tenant's rate are deferred: they should send their samples later.
+// Deferral tells an intended 503 from a failure, in whatever format the sender gets it. A sender
+// over its tenant's rate is deferred: it should send its samples later.
 type Deferral struct{ deferred atomic.Bool }
 
 type deferralKey struct{}

@@ -29,7 +29,7 @@ type Sender struct {
 	Address string
 	// Backfill means that the samples are most often old ones. See quorate.ImportHeader.
 	Backfill bool
-	// Import means that the sender has set that header, so HA deduplication drops nothing.
+	// Import means that the sender has set that header, so its samples take no part in HA failovers.
 	Import bool
 	// Stream means that the request has lines, and may have no end. It meets the tenant's rates again
 	// whenever it has exceeded the size or the time that a remote write request may have.
