@@ -66,6 +66,7 @@ func runArchiveModel(t *testing.T, seed uint64) {
 	m.settings.Buckets.LocalFor, m.settings.Buckets.Retention = day, 365*day
 	m.settings.Archive.Keep, m.settings.Archive.Every = day, time.Second
 	m.node = m.start(m.settings)[0]
+	m.node.client().Operate(t, http.MethodPost, "tenants/create?tenant=acme", nil) // the first step may be a deletion
 	steps := []func(){m.write, m.write, m.write, m.write, m.delete, m.flush, m.seal, m.kill, m.disturb, m.disturb, m.round, m.round, m.round, m.collect}
 	for range testsize.Of(2, 3) {
 		for _, at := range m.random.Perm(len(steps)) {
