@@ -32,7 +32,7 @@ func TestValuesAreCheckedByTheirLimit(t *testing.T) {
 		{"ha_cluster_label", `""`, "", "is empty"},
 		{"drop_labels", "[a, b]", `["a","b"]`, ""},
 		{"metric_relabel_configs", "[{action: labeldrop, regex: x}]", `[{"action":"labeldrop","regex":"x"}]`, ""},
-		{"metric_relabel_configs", "[{action: labeldrop}, {action: explode}]", "", "is not a list of valid relabel configurations"},
+		{"metric_relabel_configs", "[{action: labeldrop, regex: a}, {action: explode}]", "", "is not a list of valid relabel configurations"},
 		{"metric_relabel_configs", "[{action: dorp}]", "", `unknown relabel action "dorp"`},
 		{"ha_tracker_failover_timeout", "5s", "", "is less than 10s"},
 		{"ha_tracker_failover_timeout", "10s", `"10s"`, ""},

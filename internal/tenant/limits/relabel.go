@@ -1,6 +1,8 @@
 package limits
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -16,7 +18,7 @@ import (
 // relabelLimit is the name of the limit for Limits.Relabel.
 const relabelLimit = "metric_relabel_configs"
 
-// checkRules rejects unknown keys, as Prometheus does. With regexp for regex, a rule drops every series.
+// checkRules rejects the rules that drop every series by a slip, such as regexp for regex.
 func checkRules(rules *yaml.Node) error {
 	for i, rule := range rules.Content {
 		if rules.Kind != yaml.SequenceNode || yamlfile.Resolve(rule).Kind != yaml.MappingNode {
@@ -33,11 +35,37 @@ func checkRule(rule *yaml.Node) error {
 	if err := checkKeys(rule, ruleKeys()); err != nil {
 		return err
 	}
-	entries, _ := yamlfile.Entries(rule) // checkKeys has read them
+	if names := valueOf(rule, "source_labels"); names != nil {
+		return cmp.Or(checkNames(names), checkComplete(rule))
+	}
+	return checkComplete(rule)
+}
+
+// valueOf returns the value of a key of a rule, or nil.
+func valueOf(rule *yaml.Node, key string) *yaml.Node {
+	entries, _ := yamlfile.Entries(rule) // checkKeys reports the error
 	for _, e := range entries {
-		if e.Name == "source_labels" {
-			return checkNames(e.Value)
+		if e.Name == key {
+			return e.Value
 		}
+	}
+	return nil
+}
+
+// checkComplete rejects a rule that drops everything because half of its condition is missing.
+func checkComplete(node *yaml.Node) error {
+	var rule relabel.Config
+	if node.Decode(&rule) != nil || rule.Regex.Regexp == nil {
+		return nil //nolint:nilerr // set rejects such a rule
+	}
+	hasRegex, hasLabels := valueOf(node, "regex") != nil, len(rule.SourceLabels) > 0
+	switch {
+	case rule.Action == relabel.Drop && hasLabels && !hasRegex:
+		return errors.New("without a regex, it drops every series; write regex: .* if you mean that")
+	case rule.Action == relabel.Keep && !hasLabels && !rule.Regex.MatchString(""):
+		return errors.New("without source_labels, it drops every series")
+	case rule.Action == relabel.LabelDrop && !hasRegex:
+		return errors.New("without a regex, it drops every label")
 	}
 	return nil
 }
@@ -51,7 +79,7 @@ func ruleKeys() (keys []string) {
 	return keys
 }
 
-// unsoundRules returns the errors of the recorded rules that have an unknown key and drop series or labels,
+// unsoundRules returns the errors of the recorded rules that drop series or labels by a slip,
 // by their indexes. 0.6.0 has recorded such rules, and they must not be applied. Those that set a label
 // still are, because a later rule may keep series by it.
 func unsoundRules(recorded string) map[int]error {
@@ -61,7 +89,7 @@ func unsoundRules(recorded string) map[int]error {
 	unsound := make(map[int]error)
 	for i := range nodes {
 		var rule relabel.Config
-		err := checkKeys(&nodes[i], ruleKeys())
+		err := cmp.Or(checkKeys(&nodes[i], ruleKeys()), checkComplete(&nodes[i]))
 		if err != nil && nodes[i].Decode(&rule) == nil && slices.Contains(dropping, rule.Action) {
 			unsound[i] = err
 		}

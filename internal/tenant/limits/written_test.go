@@ -20,6 +20,9 @@ func TestAValueWithTwoReadingsIsRejected(t *testing.T) {
 		"a semicolon":        {rules, "[{source_labels: [a;b], action: keep}]", `"a;b" is read as the name of one label`},
 		"an unknown key":     {rules, "[{sourceLabels: [a], action: keep}]", `rule 1: "sourceLabels" is not a key`},
 		"one that is merged": {rules, "[{<<: {regexp: a}, action: drop}]", `rule 1: "regexp" is not a key`},
+		"drop without regex": {rules, "[{source_labels: [a], action: drop}]", "rule 1: without a regex, it drops every series"},
+		"keep without label": {rules, "[{regex: a, action: keep}]", "rule 1: without source_labels, it drops every series"},
+		"a bare labeldrop":   {rules, "[{action: labeldrop}]", "rule 1: without a regex, it drops every label"},
 		"a repeated key":     {rules, "[{regex: a, regex: b, action: drop}]", "the key is set twice"},
 		"an octal modulus":   {rules, "[{action: hashmod, target_label: a, modulus: 010}]", "modulus is ambiguous"},
 		"typographic quotes": {rules, "[{source_labels: [a], regex: “prod”, action: keep}]", "has typographic quotes"},
@@ -36,17 +39,28 @@ func TestAValueWithTwoReadingsIsRejected(t *testing.T) {
 	require.JSONEq(t, `["a b","“c"]`, quoted.Value)
 }
 
-func TestARecordedRuleWithAnUnknownKeyDropsNothing(t *testing.T) {
+func TestARuleMayDropEverythingOnPurpose(t *testing.T) {
+	for _, rules := range []string{"[{action: drop}]", "[{source_labels: [a], regex: .*, action: drop}]"} {
+		recorded, err := Parse("metric_relabel_configs", rules)
+		require.NoError(t, err)
+		var l Limits
+		l.Apply([]Override{recorded})
+		require.Len(t, l.Relabel, 1, rules)
+	}
+}
+
+func TestARecordedRuleWithASlipDropsNothing(t *testing.T) {
 	recorded := []Override{{"metric_relabel_configs", `[
 		{"action":"drop","regexp":"go_.*","source_labels":["__name__"]},
 		{"note":"for the next rule","replacement":"yes","target_label":"wanted"},
 		{"action":"labeldrop","regexp":"pod"},
+		{"action":"drop","source_labels":["__name__"]},
 		{"action":"keep","regex":"yes","source_labels":["wanted"]}]`}}
 	var l Limits
 	l.Apply(recorded)
 	require.Len(t, l.Relabel, 2)
 	require.Equal(t, []relabel.Action{relabel.Replace, relabel.Keep}, []relabel.Action{l.Relabel[0].Action, l.Relabel[1].Action})
 	warnings := PatternWarnings(recorded)
-	require.Len(t, warnings, 2)
+	require.Len(t, warnings, 3)
 	require.Contains(t, warnings[0], `metric_relabel_configs: rule 1 is not applied: "regexp" is not a key`)
 }
