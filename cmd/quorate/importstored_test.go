@@ -211,8 +211,8 @@ func TestDaysThatWereSealedAfterTheDumpAreRecoveredAndTakenBack(t *testing.T) {
 
 	out, err := s.take(t, "--unused", dir)
 	require.NoError(t, err, out)
-	require.Equal(t, "[map[__name__:open of:a] 1]", s.has(t, "", wasOpen))
-	require.Equal(t, "[map[__name__:base of:a] 1 map[__name__:overlay of:a] 1]", s.has(t, "", wasSealed))
+	require.Equal(t, "[map[__name__:open of:a] 1]", s.has(t, "a", wasOpen))
+	require.Equal(t, "[map[__name__:base of:a] 1 map[__name__:overlay of:a] 1]", s.has(t, "a", wasSealed))
 	s.ctl(t, "salvage", "discard", "n1", "--yes")
 	s.awaitStatus(t, "docs/salvage.md", false)
 }
