@@ -72,7 +72,9 @@ func (g *Guard) Append(ctx context.Context, tenant quorate.TenantID, in *wire.Wr
 	}
 	defer release()
 	g.noteOverlap(tenant, q)
+	future := in.Tally.Of(ledger.Future).Samples
 	result, err := g.append(ctx, tenant, q.rest())
+	q.markFuture(in.Tally.Of(ledger.Future).Samples - future)
 	return q.account(result, err)
 }
 

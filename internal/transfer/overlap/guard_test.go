@@ -205,6 +205,28 @@ func TestADifferentValueIsRejected(t *testing.T) {
 	requireStored(t, s, []Sample{{T: noon, V: 1}, {T: noon + second, V: 2}})
 }
 
+// bounded is an Appender that rejects the samples after a time, and stores nothing.
+type bounded int64
+
+func (b bounded) Append(_ context.Context, _ quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
+	for _, at := range in.Timestamps {
+		if at > int64(b) {
+			in.Tally.Add(ledger.Future, 1, nil)
+		}
+	}
+	return wire.WriteResult{}, nil
+}
+
+func TestASecondValueBeyondTheFutureBoundIsNoConflict(t *testing.T) {
+	g, _ := newGuard(t)
+	g.Next = bounded(now + 10*minute)
+	in := requestOf(wire.ImportOfScrapes, []Sample{{T: now + hour, V: 1}, {T: now + hour, V: 2}, {T: now + minute, V: 1}, {T: now + minute, V: 2}})
+	_, err := g.Append(t.Context(), 1, in)
+	require.Equal(t, quorate.Invalid, quorate.KindOf(err))
+	require.Equal(t, 2, in.Tally.Of(ledger.Future).Samples)
+	require.Equal(t, 1, in.Tally.Of(ledger.Conflict).Samples)
+}
+
 func TestHistogramsAreComparedToo(t *testing.T) {
 	g, _ := newGuard(t)
 	histograms := func(offset, first int64) *wire.WriteRequest {

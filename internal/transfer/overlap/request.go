@@ -178,6 +178,26 @@ func (q *request) rest() *wire.WriteRequest {
 	return q.in.Without(floats, histograms, make([]bool, len(q.in.Exemplars)))
 }
 
+// markFuture corrects the reason of dropped rows after the Appender has rejected some of the others as too far
+// ahead. Those are the latest ones. No value stays at their times, so a second one is no conflict.
+func (q *request) markFuture(rejected int) {
+	if rejected == 0 {
+		return
+	}
+	rest := q.rest()
+	times := slices.Clone(rest.Timestamps)
+	for i := range rest.Histograms {
+		times = append(times, rest.Histograms[i].Timestamp)
+	}
+	slices.Sort(times)
+	first := times[max(len(times)-rejected, 0)]
+	q.each(func(_ *series, r *row) {
+		if r.T >= first {
+			r.dropped = ledger.Future
+		}
+	})
+}
+
 // rejection names a dropped row, and the position of its series in the request.
 type rejection struct {
 	position int
@@ -188,6 +208,9 @@ func rejectionOf(s *series, r *row) *rejection {
 	form := "series %s has another value or start time at %s, which stays"
 	if r.dropped == ledger.OtherScraper {
 		form = "series %s has the samples of another scraper around %s, and a mixture of both would be wrong"
+	}
+	if r.dropped == ledger.Future {
+		form = "series %s has a second value at %s, which is too far in the future"
 	}
 	return &rejection{int(r.position), fmt.Sprintf(form, s.labels(), quorate.FormatTime(r.T))}
 }
