@@ -44,6 +44,16 @@ func TestTheTenantsOfABucketAreImportedCheckedAndReplaced(t *testing.T) {
 	})
 }
 
+func TestAReplacingImportCreatesItsTenant(t *testing.T) {
+	s, dir := newSite(t, true), t.TempDir()
+	at := s.clock.Now().Add(-10 * time.Minute)
+	series := testblocks.Floats([]testblocks.Point{{T: at.UnixMilli(), V: 1}}, "__name__", "up", "of", "pear")
+	testblocks.Block{External: map[string]string{}, Series: []testblocks.Series{series}}.Write(t, dir)
+	out, err := s.take(t, "--tenant=pear", "--replace", "--admin-url="+s.Admin, dir)
+	require.NoError(t, err, out)
+	require.Equal(t, "[map[__name__:up of:pear] 1]", s.has(t, "pear", at))
+}
+
 func TestAnImportWithTheWrongHeaderSendsNothingToTheDefaultTenant(t *testing.T) {
 	s := newSite(t, true)
 	require.NoError(t, s.node.Close())
