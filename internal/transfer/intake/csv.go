@@ -71,6 +71,8 @@ type csvLine struct {
 	text    []byte
 	number  int
 	arrived int64
+	// gap means that a blank line is above it.
+	gap bool
 }
 
 // doubt is the error of a row that has several readings. It ends the file, since the rows below it
@@ -85,18 +87,21 @@ type doubt struct {
 func (t *csvFile) translate() {
 	t.joinLines(func(line []byte, within bool) bool { return openCell(line, within, t.separators) })
 	t.pending = func() { t.begin(false) }
+	gap := false
 	for text, more := t.next(); more; text, more = t.next() {
 		if len(bytes.TrimSpace(text)) == 0 {
+			gap = true
 			continue
 		}
 		if !t.reserve(t.held + splitBytes(text, t.separators)) {
 			return
 		}
 		if !t.begun {
-			t.hold(text)
-		} else if err := t.row(text); err != nil {
+			t.hold(text, gap)
+		} else if err := t.row(text, gap); err != nil {
 			t.refuse(misquoted{err})
 		}
+		gap = false
 	}
 	t.begin(true)
 	if t.skipped != nil && t.refusals == 0 && t.failure == nil {
@@ -106,7 +111,7 @@ func (t *csvFile) translate() {
 }
 
 // hold adds a line to the start of the file.
-func (t *csvFile) hold(text []byte) {
+func (t *csvFile) hold(text []byte, gap bool) {
 	if separator, named := namedSeparator(text); named && len(t.start) == 0 {
 		t.separators = separator
 		return
@@ -115,7 +120,7 @@ func (t *csvFile) hold(text []byte) {
 		t.records.separate()
 		text = first
 	}
-	t.start = append(t.start, csvLine{bytes.Clone(text), t.line, t.arrived})
+	t.start = append(t.start, csvLine{bytes.Clone(text), t.line, t.arrived, gap})
 	t.held += len(text)
 	if len(t.start) == heldLines || t.held >= heldBytes {
 		t.begin(true)
@@ -143,6 +148,9 @@ func (t *csvFile) begin(complete bool) {
 		return
 	}
 	reading, err := readings.choose(t.table.numbers.named)
+	if err == nil && t.separators == usualSeparators && t.table.numbers.named != '.' {
+		err = reading.checkUnusual(t.start)
+	}
 	if err != nil {
 		t.rejectFile(t.start[0].number, err)
 		return
@@ -163,7 +171,7 @@ func (t *csvFile) begin(complete bool) {
 	for _, line := range rows {
 		t.line, t.arrived = line.number, line.arrived
 		t.labels.reset()
-		if err := t.row(line.text); err != nil {
+		if err := t.row(line.text, line.gap); err != nil {
 			t.refuse(err)
 		}
 		if t.failure != nil {
@@ -198,7 +206,8 @@ func (t *csvFile) rejectFile(line int, err error) {
 
 // row adds the samples of the current line, or rejects it. It returns only the error of a line
 // that cannot be split into cells.
-func (t *csvFile) row(text []byte) error {
+func (t *csvFile) row(text []byte, gap bool) error {
+	t.table.gap = t.table.gap || gap
 	cells, err := t.splitter.split(text, t.table.separator)
 	if err != nil {
 		t.table.above = rowBad

@@ -99,6 +99,12 @@ func TestASecondHeaderEndsTheFile(t *testing.T) {
 		"with times":           {tanks, "Zeit,Tank,frei\n1700000000,a,1\nZeit,Tank,200\n1700000000,b,2", full, "line 3 ends the file"},
 		"after an empty table": {tanks, "time,tank,free\ntime,tank,used\n1700000000,b,2", nil, "line 2 ends the file"},
 		"a word with a time":   {tanks, "time,tank,free\n1700000000,b,closed\n1700000000,a,1", full, `line 2: column 3: "closed" is no number`},
+		"a title alone":        {shops, first + "\nRolls\nEast,5", west, `line 4 ends the file: "Rolls" follows a blank row and is no data`},
+		"that with a time":     {tanks, "1700000000;a;1\n;;\nUsed;;\n1700000001;a;2", full, "line 3 ends the file"},
+		"that below the start": {shops, first + strings.Repeat("West,\n", 2000) + "\nRolls\nEast,5", west, "line 2004 ends the file"},
+		"a name with a digit":  {shops, first + "\nLaden,5xx\nEast,5", west, "line 4 ends the file"},
+		"fewer columns":        {"1:label:shop,3:metric:loaves", "West,x,980\n\nshop,rolls\nEast,5,6", west, "line 3 ends the file"},
+		"only a bad number":    {shops, "shop,loaves\nEast,\n\nWest,980\n\nNorth,12%\nEast,5", append(slices.Clone(west), `loaves{shop="East"} 5`), "everything else is stored"},
 		"far down":             {shops, first + strings.Repeat("West,\n", 2000) + "shop,rolls\nEast,5", west, "everything before line 2003 is stored"},
 	})
 }
@@ -143,6 +149,11 @@ func TestOnlyOneSeparatorMayGiveATable(t *testing.T) {
 		"a label with a name":     {shops, "shop,loaves\nshop;x,980", []string{`loaves{shop="shop;x"} 980`}, ""},
 		"that without a header":   {shops, "shop;x,980", nil, either},
 		"that with sep=":          {shops, "sep=,\nshop;x,980", []string{`loaves{shop="shop;x"} 980`}, ""},
+		"spaces":                  {shops, "Raum  Wert\nWest  11,5", nil, `the cells may be separated by ' ' or by ','; add the first line "sep= " or "sep=,"`},
+		"colons":                  {shops, "West:11,5\nOst:7", nil, "the cells may be separated by ':' or by ','"},
+		"named colons":            {shops, "sep=:\nRaum:Wert\nWest:11,5", west, ""},
+		"spaces in labels":        {shops, "Daily sales\nShop 1,5\nWest,7", []string{`loaves{shop="Shop 1"} 5`, `loaves{shop="West"} 7`}, ""},
+		"those with a point":      {withPoint, "Daily sales\nShop 1,5", []string{`loaves{shop="Shop 1"} 5`}, ""},
 		"only a header":           {withComma, "shop;PM2,5", nil, ""},
 	})
 }
@@ -225,6 +236,9 @@ func TestNumbersAreReadRightOrRejected(t *testing.T) {
 		"a semicolon in a label":     {shops, "shop,loaves\nNorth;1,250", []string{`loaves{shop="North;1"} 250`}, ""},
 		"a bad first row":            {shops, "shop;loaves\nNorth;ca. 11,5", nil, `line 2 ends the file: "North;ca. 11,5" is the header of a second table, or a row with words`},
 		"thousands or a point":       {shops, "North;1.250", nil, `"1.250" may have a thousands separator or a decimal point; if it means 1250, remove the separator, and if it means 1.25, add the parameter decimal=point`},
+		"that between tabs":          {shops, "North\t980\nNorth\t1.250", nil, `"1.250" may have a thousands separator`},
+		"millions show the mark":     {shops, "North,1.250\nNorth,1.250.000", nil, `line 1: column 2: "1.250" has a point, but the file's numbers have a decimal comma`},
+		"so do both marks":           {shops, "shop;loaves\nNorth;1.250\nNorth;1,234.5", []string{north + "1.25"}, `line 3: column 2: "1,234.5" is no number`},
 		"a point between commas":     {shops, "North,1.250", []string{north + "1.25"}, ""},
 		"a point after a comma":      {shops, "shop\tloaves\nNorth\t1,5\nNorth\t1.250", []string{north + "1.5"}, `line 3: column 2: "1.250" has a point, but the file's numbers have a decimal comma`},
 		"a point before a comma":     {shops, "shop\tloaves\nNorth\t1.250\nNorth\t1,5", []string{north + "1.5"}, `line 2: column 2: "1.250" has a point`},

@@ -2,11 +2,18 @@ package intake
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
+)
+
+// These match numbers with thousands separators, such as 1.250.000 and 1,234.5.
+var (
+	groupedByPoints = regexp.MustCompile(`^[+-]?\d{1,3}(\.\d{3})+(,\d+)?$`)
+	groupedByCommas = regexp.MustCompile(`^[+-]?\d{1,3}(,\d{3})+(\.\d+)?$`)
 )
 
 // csvNumbers reads the values of a file. All of them have a decimal point, or all a decimal comma.
@@ -40,8 +47,8 @@ func (n *csvNumbers) parse(cell string, separator rune) (float64, error) {
 		return value, nil
 	case n.mark != 0:
 		return 0, fmt.Errorf("%q has a %s, but the file's numbers have a decimal %s; write them without thousands separators", shorten(cell), markName(mark), markName(n.mark))
-	case (mark == ',' || separator == ';') && mayBeThousands(cell, mark):
-		// Where a point separates thousands, spreadsheets write semicolons between cells.
+	case (mark == ',' || separator != ',') && mayBeThousands(cell, mark):
+		// Where a point separates thousands, spreadsheets write no commas between cells.
 		return 0, doubt{error: fmt.Errorf("%q may have a thousands separator or a decimal %s; if it means %s, remove the separator, and if it means %v, add the parameter decimal=%[2]s",
 			cell, markName(mark), strings.Replace(cell, string(mark), "", 1), value)}
 	}
@@ -61,10 +68,17 @@ func parseNumber(text string) (value float64, mark byte, err error) {
 	return value, mark, err
 }
 
-// shownMark returns the mark of a number if it can only be a decimal mark, and else 0.
+// shownMark returns the decimal mark of a number's notation, or 0 if that may be either.
 func shownMark(text string) byte {
-	if _, mark, err := parseNumber(text); err == nil && !mayBeThousands(text, mark) {
+	switch _, mark, err := parseNumber(text); {
+	case err == nil && mayBeThousands(text, mark):
+		return 0
+	case err == nil:
 		return mark
+	case groupedByPoints.MatchString(text):
+		return ','
+	case groupedByCommas.MatchString(text):
+		return '.'
 	}
 	return 0
 }

@@ -5,7 +5,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
+
+// unusualSeparators are those that some files have, and must name.
+const unusualSeparators = ":~^ "
 
 // csvReadings are the readings of one file, each with another separator.
 type csvReadings []*csvReading
@@ -46,6 +50,34 @@ func (all csvReadings) choose(mark byte) (*csvReading, error) {
 		remedy = ", or the parameter decimal=comma or decimal=point"
 	}
 	return nil, fmt.Errorf("the cells may be separated by %q or by %q; add a first line like sep=%[1]c%[3]s", first.separator, second.separator, remedy)
+}
+
+// checkUnusual returns an error if a reading may split the numbers of a table with an unusual separator, as in
+// "West 11,5". That takes a line without commas that has the separator too, such as the header "shop loaves".
+func (r *csvReading) checkUnusual(start []csvLine) error {
+	if r.separator != ',' || r.format.timed || r.header != nil || r.firstData < 0 {
+		return nil
+	}
+	for _, separator := range unusualSeparators {
+		occurs, fits := false, true
+		for at, line := range start {
+			text := string(bytes.TrimSpace(line.text))
+			occurs = occurs || r.kinds[at] == rowShort && strings.ContainsRune(text, separator)
+			fits = fits && (r.kinds[at] != rowData || hasDecimalComma(text, separator))
+		}
+		if occurs && fits {
+			return fmt.Errorf("the cells may be separated by %q or by ','; add the first line %q or %q", separator, "sep="+string(separator), "sep=,")
+		}
+	}
+	return nil
+}
+
+// hasDecimalComma reports whether the first comma of a line may be within a number that follows a separator.
+func hasDecimalComma(line string, separator rune) bool {
+	before, after, _ := strings.Cut(line, ",")
+	at := strings.LastIndexByte(before, byte(separator))
+	fraction, _, _ := strings.Cut(after, string(separator))
+	return at >= 0 && isSplitNumber(strings.TrimSpace(before[at+1:]), fraction)
 }
 
 // isTable reports whether a reading has data, or the header of what another one takes for data.

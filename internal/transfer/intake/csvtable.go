@@ -26,6 +26,8 @@ type csvTable struct {
 
 	above rowKind // of the row above the next one
 	row   csvRow  // the latest one
+	// hasData means that a row had values. gap means that a blank row is above the next one.
+	hasData, gap bool
 }
 
 // csvRow is a row of data.
@@ -64,18 +66,23 @@ func (t *csvTable) begin(r *csvReading) error {
 func (t *csvTable) read(cells []string) error {
 	t.row.name, t.row.labels, t.row.samples = "", t.row.labels[:0], t.row.samples[:0]
 	if filled(cells) == 0 {
+		t.gap = true
 		return nil
 	}
+	apart := t.gap && t.hasData
+	t.gap = false
 	err := t.parse(cells)
 	mayBeHeader := err != nil || !t.format.timed && t.format.hasKeyNames(cells, t.header)
 	switch {
 	case mayBeHeader && t.format.kindOf(cells, t.header) == rowHeader:
 		t.row.samples = t.row.samples[:0]
 		return t.laterHeader(cells)
+	case err != nil && apart && t.format.kindOf(cells, t.header) != rowData:
+		return secondTitle(strings.Join(cells, string(t.separator)))
 	case err != nil:
 		t.above = rowBad
 	case len(t.row.samples) > 0, t.format.timed:
-		t.above = rowData
+		t.above, t.hasData = rowData, true
 	default:
 		t.above = rowEmpty
 	}
@@ -100,6 +107,11 @@ func (t *csvTable) laterHeader(cells []string) error {
 
 func secondTable(header string) error {
 	err := fmt.Errorf("%q is the header of a second table, or a row with words for values; send each table on its own, or correct the row", shorten(header))
+	return doubt{error: err, aboveIsCertain: true}
+}
+
+func secondTitle(row string) error {
+	err := fmt.Errorf("%q follows a blank row and is no data, so it may begin a second table; send each table on its own, or correct the row", shorten(row))
 	return doubt{error: err, aboveIsCertain: true}
 }
 
