@@ -41,11 +41,11 @@ func checkRule(rule *yaml.Node) error {
 	return checkComplete(rule)
 }
 
-// valueOf returns the value of a key of a rule, or nil.
+// valueOf returns the value of a key of a rule, or nil if it has none.
 func valueOf(rule *yaml.Node, key string) *yaml.Node {
 	entries, _ := yamlfile.Entries(rule) // checkKeys reports the error
 	for _, e := range entries {
-		if e.Name == key {
+		if e.Name == key && !yamlfile.IsNull(e.Value) {
 			return e.Value
 		}
 	}

@@ -21,6 +21,7 @@ func TestAValueWithTwoReadingsIsRejected(t *testing.T) {
 		"an unknown key":     {rules, "[{sourceLabels: [a], action: keep}]", `rule 1: "sourceLabels" is not a key`},
 		"one that is merged": {rules, "[{<<: {regexp: a}, action: drop}]", `rule 1: "regexp" is not a key`},
 		"drop without regex": {rules, "[{source_labels: [a], action: drop}]", "rule 1: without a regex, it drops every series"},
+		"a regex left blank": {rules, "[{source_labels: [a], regex: , action: drop}]", "rule 1: without a regex, it drops every series"},
 		"keep without label": {rules, "[{regex: a, action: keep}]", "rule 1: without source_labels, it drops every series"},
 		"a bare labeldrop":   {rules, "[{action: labeldrop}]", "rule 1: without a regex, it drops every label"},
 		"a repeated key":     {rules, "[{regex: a, regex: b, action: drop}]", "the key is set twice"},
@@ -55,12 +56,13 @@ func TestARecordedRuleWithASlipDropsNothing(t *testing.T) {
 		{"note":"for the next rule","replacement":"yes","target_label":"wanted"},
 		{"action":"labeldrop","regexp":"pod"},
 		{"action":"drop","source_labels":["__name__"]},
+		{"action":"drop","regex":null,"source_labels":["__name__"]},
 		{"action":"keep","regex":"yes","source_labels":["wanted"]}]`}}
 	var l Limits
 	l.Apply(recorded)
 	require.Len(t, l.Relabel, 2)
 	require.Equal(t, []relabel.Action{relabel.Replace, relabel.Keep}, []relabel.Action{l.Relabel[0].Action, l.Relabel[1].Action})
 	warnings := PatternWarnings(recorded)
-	require.Len(t, warnings, 3)
+	require.Len(t, warnings, 4)
 	require.Contains(t, warnings[0], `metric_relabel_configs: rule 1 is not applied: "regexp" is not a key`)
 }
