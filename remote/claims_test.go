@@ -160,6 +160,16 @@ func TestAnImportIsToldOfDeduplication(t *testing.T) {
 	}
 }
 
+// A result has both labels only if the stored series that it comes from has kept them.
+func TestTheResultsOfRulesAreNoPair(t *testing.T) {
+	j := new(fakeJudge)
+	h, a := judgedBy(t, j)
+	_, err := writepath.StoreSeries(t.Context(), h, quorate.AnonymousTenant, []prompb.TimeSeries{ofServer("b", 10)})
+	require.NoError(t, err)
+	require.Empty(t, j.asked)
+	require.Equal(t, []row{{kind: "float", labels: canonical("__name__", "up", "__replica__", "b", "cluster", "eu"), t: 10}}, a.rows)
+}
+
 func TestASeriesKeepsAReplicaLabelOfItsOwn(t *testing.T) {
 	j := new(fakeJudge)
 	h, a := judgedBy(t, j, "ha_replica_label", "replica")

@@ -93,6 +93,10 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	if err != nil {
 		return outcome{version: v, err: err}, nil
 	}
+	ofServer := s.from.Address == ""
+	if ofServer { // a rule's result has the labels of stored series, so it is nobody's copy
+		options = withoutPairs(options)
+	}
 	held, slot := lease{budget: &h.bytes, tenant: s.whole.tenant, whole: &s.whole}, lease{budget: &h.requests}
 	if s.holding != nil {
 		slot.tenant = &s.holding.slots
@@ -106,7 +110,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
 	q.version, q.held, q.size, q.Backfill, q.starts, q.marks = v, &held, -1, s.from.Backfill, m.Starts, m.Starts
-	q.admitted, q.imported, q.ofServer = s.account, s.from.Import, s.from.Address == ""
+	q.admitted, q.imported, q.ofServer = s.account, s.from.Import, ofServer
 	q.Import = wire.NoImport
 	if s.from.Stream {
 		q.Import = wire.ImportOfLines
