@@ -22,6 +22,10 @@ const (
 	proposeEvery = time.Second
 	// pauseAfterTimeout is the pause of all proposals after one without an answer.
 	pauseAfterTimeout = 10 * time.Second
+	// longSilence is the silence of the elected server after which any other one is elected. By then, there may be no
+	// series left to take over. askEvery is the pause between two such proposals.
+	longSilence = time.Duration(lookBack) * time.Millisecond
+	askEvery    = 5 * time.Minute
 )
 
 // elections is what this node knows about the elected servers.
@@ -51,6 +55,8 @@ type round struct {
 	successor   string
 	silence     time.Duration
 	next, until time.Time
+	// asked is when this node last proposed a server because of a long silence, or zero.
+	asked time.Time
 }
 
 // roundLocked returns the current round of an election.
@@ -104,7 +110,7 @@ func (t *Tracker) electFirst(ctx context.Context, r *haclaim.Request) {
 	}
 }
 
-// electSuccessors proposes the servers of a request that have lately taken a series over. q has the answers.
+// electSuccessors proposes the servers of a request that may replace the elected ones. q has the answers.
 func (t *Tracker) electSuccessors(ctx context.Context, r *haclaim.Request, q *question) {
 	m, claims := t.meta.Map(), q.claims
 	for run := range serversOf(r) {
@@ -135,11 +141,16 @@ func (e *elections) nominate(election *metasvc.Election, replica string, silence
 		// The silence of the whole server begins with the last of its series, and a new metadata leader starts to count anew.
 		r.successor, r.silence, r.until = replica, silence, now.Add(4*silence)
 	}
-	if r.successor != replica || now.Before(r.next) || now.After(r.until) {
-		return 0, false
+	succeeds := r.successor == replica && !now.After(r.until)
+	switch {
+	case succeeds && !now.Before(r.next):
+		r.next = now.Add(proposeEvery)
+		return r.silence, true
+	case now.Sub(r.grown) >= longSilence && now.Sub(r.asked) >= askEvery:
+		r.asked = now
+		return longSilence, true
 	}
-	r.next = now.Add(proposeEvery)
-	return r.silence, true
+	return 0, false
 }
 
 func (t *Tracker) command(r *haclaim.Request, s *haclaim.Series) metasvc.Elect {

@@ -120,16 +120,24 @@ func (s *series) isCopy(c *claim, t int64, stored *stored, step int64) bool {
 	if after == t {
 		return true
 	}
+	if s.hasOnly(c, t) && !stored.regular { // irregular times do not show another server
+		return false
+	}
 	f := s.fill
 	own := f != nil && f.by == c.replica
 	ownBefore, ownAfter := own && before == f.ownTo, own && after == f.ownFrom
-	if after-before <= c.timing.patience(step) && !ownBefore && !inRhythm(t-before, step) {
+	if after-before <= c.timing.patience(step) && !ownBefore && !keepsOffset(t-before, step) {
 		return true
 	}
 	if step == 0 && (standby || f != nil && !own) {
 		step = c.timing.usualStep()
 	}
 	return !ownBefore && t-before < margin(step) || !ownAfter && after-t < margin(step)
+}
+
+// hasOnly reports whether a sample at t is a live one of the preferred server, and no other one is known to send the series.
+func (s *series) hasOnly(c *claim, t int64) bool {
+	return c.preferred && !c.isHistory(t) && len(s.senders) == 1
 }
 
 // noteFill records that a sample at t is let into a gap.

@@ -246,7 +246,8 @@ func (s *series) handOver(c *claim, me *sender, t int64, how takeover) {
 		step = cmp.Or(s.step, me.step)
 	}
 	s.from = s.last + margin(step)
-	if how == released || how == presumed && !s.regular {
+	mayBeOwn := s.owner == name{} && !s.regular // irregular times do not show whose the stored samples are
+	if how == released || mayBeOwn {
 		s.from = s.last + 1
 	}
 	if how != first {

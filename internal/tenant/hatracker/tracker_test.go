@@ -61,6 +61,56 @@ func TestARestartDropsNothingOfAnIrregularSender(t *testing.T) {
 	require.Equal(t, times, s.times("m"))
 }
 
+// The server that is not elected is a shard with targets of its own.
+func TestARestartDropsNothingOfAnIrregularShard(t *testing.T) {
+	s, times := newSite(t), []int64{0, 9 * second, 28 * second, 40 * second, 57 * second, 60 * second, 80 * second, 99 * second}
+	s.scrape("a", "up", 0)
+	for i, at := range times {
+		if i == 5 {
+			s.restart()
+		}
+		s.scrape("b", "m", at)
+	}
+	require.Equal(t, times, s.times("m"))
+}
+
+// A relay has several requests on their way, and repeats those that a restart has failed.
+func TestARestartDropsNoLateSamplesOfASingleServer(t *testing.T) {
+	for name, times := range map[string][]int64{
+		"regular":   every(5*second, 0, 60*second),
+		"irregular": {0, 2 * second, 9 * second, 13 * second, 21 * second, 22 * second, 30 * second, 33 * second, 42 * second, 44 * second},
+	} {
+		s := newSite(t)
+		s.now = minute
+		s.write(requestOf("a", "m", times[:5]...))
+		s.write(requestOf("a", "m", times[8:]...))
+		s.restart()
+		s.write(requestOf("a", "m", times[5:8]...))
+		require.Equal(t, times, s.times("m"), name)
+	}
+}
+
+func TestARestartDoesNotMixTheBacklogsOfAnIrregularPair(t *testing.T) {
+	s, times := newSite(t), []int64{0, 9 * second, 28 * second, 40 * second, 57 * second, 60 * second}
+	s.scrape("a", "up", 0)
+	s.now = minute
+	s.write(requestOf("b", "m", times[:5]...))
+	s.restart()
+	s.write(requestOf("b", "m", times[5]))
+	s.write(requestOf("a", "m", 5*second, 20*second, 45*second))
+	require.NotContains(t, s.servers("m"), "a")
+}
+
+// The new server takes no series over, since the old one's last samples are too old to be read.
+func TestAServerThatComesAfterALongPauseIsElected(t *testing.T) {
+	s := newSite(t)
+	s.scrapes("a", 0, 4*step, step)
+	s.table.expire(origin + 3*hour)
+	s.scrapes("b", 3*hour, 3*hour+4*step, step)
+	require.Equal(t, "aaaabbbb", s.servers("m"))
+	require.Equal(t, "b", s.elected())
+}
+
 func TestProtocol28AFailoverLeavesNoGap(t *testing.T) {
 	s := newSite(t)
 	s.scrapes("ab", 0, 4*step, step)
