@@ -22,7 +22,7 @@ type Election struct {
 	// Round is the number of the last turn, from 1.
 	Round uint64
 	// Pending is true until every node knows of the last turn, or of the removal. Until
-	// then, no sample from the start of that turn on is stored (PROTOCOL 8).
+	// then, a node before format 18 stores no sample from the start of that turn on (PROTOCOL 8).
 	Pending bool
 	// Announced is the index of the entry that made the record pending.
 	Announced uint64
@@ -32,7 +32,7 @@ type Election struct {
 	ModIndex uint64
 }
 
-// Turn is the time for which one replica's samples are stored.
+// Turn is the time for which one replica is elected.
 type Turn struct {
 	// Replica is the value of the replica label.
 	Replica string
@@ -47,22 +47,6 @@ func (e *Election) Current() Turn {
 		return Turn{}
 	}
 	return e.Turns[len(e.Turns)-1]
-}
-
-// Settled reports whether it is decided whose samples up to t (ms) are stored.
-func (e *Election) Settled(t int64) bool {
-	return !e.Pending || len(e.Turns) > 0 && t < e.Current().From
-}
-
-// Stores reports whether a replica's sample at t (ms) is stored. Time before the turns
-// that are remembered belongs to nobody.
-func (e *Election) Stores(replica string, t int64) bool {
-	for i := len(e.Turns) - 1; i >= 0; i-- {
-		if e.Turns[i].From <= t {
-			return e.Turns[i].Replica == replica
-		}
-	}
-	return false
 }
 
 // check checks the properties that readers rely on.

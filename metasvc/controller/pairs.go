@@ -12,7 +12,7 @@ import (
 )
 
 // Prometheus servers with the same series, such as an HA pair, are the replicas of one
-// group, and one of them at a time is stored (PROTOCOL 28). Nodes report what they have
+// group, and one of them at a time is elected (PROTOCOL 28). Nodes report what they have
 // stored of the elected ones.
 
 // PairBeat is a node's report about the replica that was elected in one round of an
@@ -95,7 +95,8 @@ func LastHeard(beats iter.Seq[Heartbeat], election clusterstate.ElectionID, roun
 }
 
 // Pairs answers the WantedPairs of a heartbeat: it returns what all nodes together know
-// about these rounds. Rounds of which no node has received samples are left out.
+// about these rounds. Rounds of which no node has received samples are left out. Only
+// nodes before format 18 ask, and they drop a standby's samples by the answer.
 func (h *Heartbeats) Pairs(wanted []PairBeat) (known []PairBeat) {
 	now := h.now()
 	h.mu.Lock()
