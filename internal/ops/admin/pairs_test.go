@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-func TestPairsShowTheServersThatAreStored(t *testing.T) {
+func TestPairsShowTheElectedServers(t *testing.T) {
 	t.Parallel()
 	var clock testserver.Clock
 	n := startNode(t, testserver.HourlySettings(t.TempDir()), clock.Now)
@@ -46,8 +46,10 @@ func TestPairsShowTheServersThatAreStored(t *testing.T) {
 		return since
 	}
 	first := clock.Now().Truncate(time.Second)
-	send("a", first, 1)
-	send("b", first, 2)
+	for _, at := range []time.Time{first.Add(-15 * time.Second), first} { // two scrapes show the interval
+		send("a", at, 1)
+		send("b", at, 2)
+	}
 	if since := listed("a", first); since != "the beginning" {
 		t.Errorf("the first server counts from %s", since)
 	}
