@@ -161,7 +161,6 @@ func listLimits(m *metasvc.Map, own []metasvc.Override) []Limit {
 			}
 		}
 	}
-	list = slices.DeleteFunc(list, func(l Limit) bool { return limits.HasNoEffect(l.Name) }) // an earlier version has stored it
 	slices.SortFunc(list, func(a, b Limit) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }

@@ -21,6 +21,8 @@ type Limits struct {
 	// Both and their bursts are for the whole cluster.
 	IngestionRate, RequestRate   float64
 	IngestionBurst, RequestBurst int
+	// OverloadStatus asks for a 503 over a rate, as in Mimir. That is the answer in any case.
+	OverloadStatus bool
 
 	// Weight is the tenant's part of a busy node, beside those of others. 0 means 1.
 	Weight float64
@@ -119,6 +121,7 @@ var all = []limit{
 	{"ingestion_burst_size", "Samples that may arrive at once on each node. By default, those of a minute at `ingestion_rate`. One request may have more; the next ones then wait until the rate has caught up.", func(l *Limits) any { return &l.IngestionBurst }, false, 0},
 	{"request_rate", "Write requests per second, in the whole cluster (503 above). Imports are counted separately.", func(l *Limits) any { return &l.RequestRate }, false, 0},
 	{"request_burst_size", "Write requests that may arrive at once on each node. By default, those of a minute at `request_rate`.", func(l *Limits) any { return &l.RequestBurst }, false, 0},
+	{"service_overload_status_code_on_rate_limit_enabled", "Mimir's option for a 503 over a rate. It changes nothing, because that is always the answer.", func(l *Limits) any { return &l.OverloadStatus }, false, 0},
 	{"scheduling_weight", "The tenant's share of a busy node. While writes or queries wait, weight 2 gets twice the time of 1, the default.", func(l *Limits) any { return &l.Weight }, false, 0},
 	{"max_global_series_per_user", "Active series in the whole cluster. A series is active for 20 minutes after its newest sample. Further series are rejected (400); known ones are not. In a bucket's first two minutes, series that ended in the previous half hour may count too.", func(l *Limits) any { return &l.MaxSeries }, false, 0},
 	{"max_global_series_per_metric", "Active series with the same metric name in the whole cluster. Further series are rejected (400). Each set checks its share with a margin, so a small limit can be exceeded by far: 2 sets accept 44 series for a limit of 20, and 10,500 for 10,000.", func(l *Limits) any { return &l.MaxSeriesPerMetric }, false, 0},

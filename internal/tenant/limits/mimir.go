@@ -26,7 +26,7 @@ var foreign = strings.Fields(`
 	out_of_order_* parquet_* prom2_range_compat promote_otel_resource_attributes promote_resource_attributes query_ingesters_within
 	query_partial_data query_priority query_rejection query_sharding_* query_store_after query_vertical_shard_size
 	reduce_native_histogram_over_max_buckets reject_old_samples reject_old_samples_max_age results_cache_* ruler_* rules_partial_data
-	s3_sse_* separate_metrics_group_label service_overload_status_code_on_rate_limit_enabled shuffle_sharding_*
+	s3_sse_* separate_metrics_group_label shuffle_sharding_*
 	split_instant_queries_by_interval store_gateway_* subquery_spin_off_enabled`)
 
 // HasNoEffect reports whether a name is that of a limit of Mimir or Cortex that means nothing here.
