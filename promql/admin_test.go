@@ -101,6 +101,10 @@ func TestNothingIsDeletedByARequestWithAnErrorInIt(t *testing.T) {
 		"match[]=up&start=9&end=8":                 "is after end",
 		"match[]=up&start=-600":                    "all history",
 		"match[]=up&start=20270131&end=2027-02-01": "all history",
+		"match[]=up&start=202701310800":            "all history",
+		"match[]=up&start=179913632":               "all history",
+		"match[]=up&end=17991333210":               "all later samples",
+		"match[]=up&end=20270131080000":            "all later samples",
 		"match[]=up&end=x":                         `invalid parameter "end"`,
 	} {
 		s.do(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series?"+query, "").refuses(t, http.StatusBadRequest, "bad_data", says)

@@ -3,7 +3,6 @@ package promql
 import (
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -60,14 +59,31 @@ func checkRangeIsClear(r *http.Request, s selection) error {
 	if s.mint > s.maxt {
 		return quorate.Errorf(quorate.Invalid, "start %s is after end %s", quorate.FormatTime(s.mint), quorate.FormatTime(s.maxt))
 	}
-	// As seconds, an age such as -600 and a date such as 20270131 are before 1973. Clients send 0 or 1 for no limit.
-	const early = 1e8
-	seconds, _ := strconv.ParseFloat(start, 64) // 0 for a date
-	if size := math.Abs(seconds); size > 1 && size < early && s.maxt > early*1000 {
+	if isNumber(start) && isSlipIntoThePast(s.mint) && s.maxt > year1980 {
 		return invalidTime("start", fmt.Errorf("%q is %s, so all history would be deleted; give a date such as 2026-12-21, or no start", start, quorate.FormatTime(s.mint)))
+	}
+	if isNumber(end) && isSlipIntoTheFuture(s.maxt) {
+		return invalidTime("end", fmt.Errorf("%q is %s, so all later samples would be deleted; give a date such as 2026-12-21, or no end", end, quorate.FormatTime(s.maxt)))
 	}
 	return nil
 }
+
+const year1980 = 315_532_800_000 // ms
+
+func isNumber(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil
+}
+
+// isSlipIntoThePast reports whether a time (ms) is what an age such as -600, a date such as 202701310800, or a
+// recent time that has lost a digit gives. Clients send 0 or 1 for no limit.
+func isSlipIntoThePast(t int64) bool {
+	const longestAge = 1e11
+	return t > 1000 && t < year1980 || t < -1000 && t > -longestAge
+}
+
+// isSlipIntoTheFuture is the same for a date such as 20270131080000, and for a digit too many.
+func isSlipIntoTheFuture(t int64) bool { return t > 1e13 && t < 2.1e13 }
 
 // withTimes gives a handler of upstream its times in seconds. It would read milliseconds as the far
 // future. Texts that are no time are left for it to judge.
