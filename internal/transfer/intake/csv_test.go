@@ -271,6 +271,7 @@ func TestTimesAreReadRightOrRejected(t *testing.T) {
 		"a layout of Java":     {"1:time:custom:dd.MM.yyyy,2:metric:a", "31.01.2026,1", nil, "write dd.MM.yyyy as 02.01.2006"},
 		"seconds for ms":       {"1:time:unix_ms,2:metric:a", "1767225600,1", nil, "must be in milliseconds; it seems to be in a larger unit"},
 		"ms for ns":            {"1:time:unix_ns,2:metric:a", "1767225600000,1", nil, "must be in nanoseconds"},
+		"rounded seconds":      {"1:time:unix_s,2:metric:a", "1.76723E+09,1", nil, "a spreadsheet has rounded it"},
 		"rounded":              {"1:time:unix_ms,2:metric:a", "1.76723E+12,1", nil, "a spreadsheet has rounded it"},
 	})
 }

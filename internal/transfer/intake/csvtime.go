@@ -33,6 +33,9 @@ func parseSeconds(cell string) (int64, error) {
 	if err != nil || !(math.Abs(seconds) < 1e15) {
 		return 0, fmt.Errorf("%q is no Unix time in seconds", cell)
 	}
+	if digits, _, scientific := strings.Cut(cell, "E+"); scientific && len(digits) < len("1.767225601") {
+		return 0, roundedTime(cell, "seconds")
+	}
 	return int64(math.Round(seconds * 1000)), nil
 }
 
@@ -43,9 +46,13 @@ func parseUnix(cell string, perMilli int64, unit string) (int64, error) {
 	case err == nil:
 		return at / perMilli, checkUnit(at, perMilli, unit)
 	case strings.Contains(cell, "E+"):
-		return 0, fmt.Errorf("%q is no Unix time in %s: a spreadsheet has rounded it; format the column as a whole number", cell, unit)
+		return 0, roundedTime(cell, unit)
 	}
 	return 0, fmt.Errorf("%q is no Unix time in %s", cell, unit)
+}
+
+func roundedTime(cell, unit string) error {
+	return fmt.Errorf("%q is no Unix time in %s: a spreadsheet has rounded it; format the column as a whole number", cell, unit)
 }
 
 // checkUnit returns an error for a Unix time that is in January 1970 in its unit, but would be
