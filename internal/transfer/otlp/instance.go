@@ -41,6 +41,8 @@ const (
 	ofPod // or of a task, or of the instance of a function
 	ofContainer
 	ofProcess
+	// ofAddress counts only if nothing else identifies a sender, because a host's addresses change while it runs.
+	ofAddress
 	// ofObject stands for the attributes of any other thing, such as a table or a volume.
 	ofObject
 	// ofInstance is the attribute that becomes the label instance by its name.
@@ -62,6 +64,7 @@ var identifyingAttributes = []struct {
 	{"aws.ecs.task.arn", ofPod}, {"aws.ecs.task.id", ofPod}, {"faas.instance", ofPod},
 	{"k8s.container.name", ofContainer}, {"container.name", ofContainer}, {"container.id", ofContainer},
 	{"process.pid", ofProcess},
+	{"host.ip", ofAddress}, {"host.mac", ofAddress},
 }
 
 // descriptivePrefixes begin the other keys that describe those things. Values such as versions change while a sender runs.
@@ -144,8 +147,11 @@ func (r *Request) instanceParts(isService bool) []*attribute {
 			parts, all = append(parts, a), all|a.identifies
 		}
 	}
-	if isService && all&ofSender == 0 {
+	if isService && all&(ofSender|ofAddress) == 0 {
 		return nil
+	}
+	if all&ofSender != 0 {
+		parts = slices.DeleteFunc(parts, func(a *attribute) bool { return a.identifies == ofAddress })
 	}
 	slices.SortStableFunc(parts, func(a, b *attribute) int { return cmp.Compare(a.position, b.position) })
 	return parts

@@ -42,6 +42,8 @@ func TestResourcesWithoutAnIDGetAnInstance(t *testing.T) {
 		"service.name=shop host.name=web-1":                                            "web-1",
 		"service.name=shop host.name=web-1 service.instance.id=":                       "web-1",
 		"service.name=shop host.name=web-1 service.instance.id=7":                      "7",
+		"service.name=shop host.name=web-1 host.ip=10.0.0.1":                           "web-1",
+		"service.name=shop host.ip=10.0.0.1":                                           "10.0.0.1",
 		"service.name=shop host.name=web-1 instance=7":                                 "7",
 		"service.name=shop host.name=web-1 service.version=2 os.type=linux team=a":     "web-1",
 		"service.name=shop host.name= host.id=i-0a":                                    "i-0a",
