@@ -21,7 +21,7 @@ func MonthOfBuckets(b *testing.B) *Leader {
 }
 
 // EveryCommand has one command of each type.
-func EveryCommand() []clusterstate.Command {
+func EveryCommand() []clusterstate.Command { //nolint:funlen // a list
 	return []clusterstate.Command{
 		Bootstrap(),
 		clusterstate.AdmitNode{Node: NodeSpec("n2", "b")},
