@@ -91,8 +91,8 @@ func TestAServerOf256FilesAnswersThroughAFloodOfConnections(t *testing.T) {
 	for name, begins := range map[string]string{
 		"that ask nothing":          "",
 		"that stop in a header":     "GET /api/v1/query HTTP/1.1\r\nHost: ",
-		"that stop within a body":   "POST /api/v1/write HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n1",
-		"that idle after an answer": "GET /-/healthy HTTP/1.1\r\nHost: a\r\n\r\n",
+		"that stop within a body":   "POST /api/v1/write HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n1",
+		"that idle after an answer": "GET /-/healthy HTTP/1.1\r\nHost: localhost\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			for range 400 {

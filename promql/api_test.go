@@ -219,7 +219,8 @@ func TestTenantsSeeTheirOwn(t *testing.T) {
 		s.do(t, http.MethodPost, "/api/v1/read", "x").refuses(t, http.StatusUnauthorized, "bad_data", "no org id: header X-Scope-OrgID is missing")
 	})
 	t.Run("a browser's preflight needs no tenant", func(t *testing.T) {
-		r := s.do(t, http.MethodOptions, "/api/v1/query", "", "Origin", "https://grafana.example")
+		named := serve(t, multiTenant, func(c *promql.Config) { c.CORSOrigin = `https://grafana\.example` })
+		r := named.do(t, http.MethodOptions, "/api/v1/query", "", "Origin", "https://grafana.example")
 		if r.code != http.StatusNoContent || r.header.Get("Access-Control-Allow-Origin") == "" {
 			t.Errorf("preflight is %d %v", r.code, r.header)
 		}

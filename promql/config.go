@@ -19,9 +19,10 @@ import (
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 )
 
-// The defaults of Config. All are Prometheus' own except DefaultWriteStall: in
-// Prometheus, a client that stops reading can hold its query forever. Readers of a
-// remote read may pause for minutes while they process data.
+// The defaults of Config. All are Prometheus' own except DefaultCORSOrigin and
+// DefaultWriteStall: in Prometheus, every web page may query, and a client that stops
+// reading can hold its query forever. Readers of a remote read may pause for minutes
+// while they process data.
 const (
 	DefaultWriteStall       = 5 * time.Minute
 	DefaultTimeout          = 2 * time.Minute
@@ -34,7 +35,7 @@ const (
 	DefaultReadConcurrency  = 10
 	DefaultReadFrameBytes   = 1 << 20
 	DefaultSearchLimit      = 10_000
-	DefaultCORSOrigin       = ".*"
+	DefaultCORSOrigin       = "none" // which is no page's origin
 	defaultRetryAfter       = time.Second
 	defaultStorageRetention = "30d"
 )

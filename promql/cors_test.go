@@ -20,8 +20,21 @@ func TestOriginsThatAreNotAllowedGetNoCORSHeader(t *testing.T) {
 	}
 }
 
+func TestNoOriginIsAllowedByDefault(t *testing.T) {
+	s := serve(t)
+	for _, origin := range []string{"https://app.example", "http://localhost:3000", "null"} {
+		for _, method := range []string{http.MethodGet, http.MethodOptions} {
+			for _, path := range []string{"/api/v1/query?query=1", "/api/v1/labels", "/api/v1/export?match[]=up", "/api/v1/rules", "/federate"} {
+				if got := s.do(t, method, path, "", "Origin", origin).header.Get("Access-Control-Allow-Origin"); got != "" {
+					t.Errorf("%s %s for %s allows %q", method, path, origin, got)
+				}
+			}
+		}
+	}
+}
+
 func TestWebPagesMaySendEveryHeaderAndReadEveryAnswer(t *testing.T) {
-	s := serve(t, multiTenant, func(c *promql.Config) { c.Tenancy.Header = "X-Team" })
+	s := serve(t, multiTenant, func(c *promql.Config) { c.Tenancy.Header, c.CORSOrigin = "X-Team", ".*" })
 	for name, r := range map[string]*reply{
 		"preflight":       s.do(t, http.MethodOptions, "/api/v1/query", "", "Origin", "https://app.example"),
 		"answer":          s.get(t, "/api/v1/query?query=1", "Origin", "https://app.example", "X-Team", "green"),

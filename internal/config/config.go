@@ -52,7 +52,7 @@ type HTTP struct {
 	// EnableAdminAPI also serves the admin endpoints on this listener.
 	EnableAdminAPI bool
 	// AllowedHosts are the host names that requests may use for the listener, separated
-	// by commas; empty allows all.
+	// by commas. Empty allows all, except on loopback without authentication.
 	AllowedHosts string
 	// AuthenticateProbes requires authentication for the probes, too.
 	AuthenticateProbes bool
@@ -236,7 +236,7 @@ func Default() Config {
 	return Config{
 		NodeName:     "node-1",
 		DataDir:      "./data",
-		HTTP:         HTTP{Listen: "127.0.0.1:9240", CORSOrigin: ".*", Console: true},
+		HTTP:         HTTP{Listen: "127.0.0.1:9240", CORSOrigin: "none", Console: true},
 		Admin:        Admin{Listen: "127.0.0.1:9242"},
 		Peer:         Peer{Listen: "127.0.0.1:9241"},
 		Cluster:      Cluster{Roles: "meta,data,gateway", ReplaceAfter: 10 * time.Minute},

@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/prometheus/prometheus/prompb"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
@@ -119,6 +121,42 @@ func TestOnlyPagesOfAllowedOriginsMayReadAnswers(t *testing.T) {
 			t.Errorf("to a page of %s the answer allows the origin %q, want %q", origin, got, want)
 		}
 	}
+}
+
+// Each route is behind the same check, so some of each kind stand for all.
+func TestAnotherSitesNameReachesNothingWithoutCredentials(t *testing.T) {
+	t.Parallel()
+	s := testserver.Settings(t.TempDir())
+	s.HTTP.EnableAdminAPI = true
+	wanted := s
+	n := startNodeWith(t, s, Options{Live: config.NewLive(s, func() (config.Config, error) { return wanted, nil })})
+	statusFor := func(host, method, url string) int {
+		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+url, http.NoBody)
+		require.NoError(t, err)
+		r.Host = host
+		r.Header.Set("Origin", "http://pages.example:9240")
+		answer, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		defer answer.Body.Close()
+		require.Empty(t, answer.Header.Get("Access-Control-Allow-Origin"), url)
+		return answer.StatusCode
+	}
+	for _, address := range []string{n.HTTPAddr(), n.AdminAddr()} {
+		for _, path := range []string{"/", "/ui/", "/metrics", "/api/v1/query?query=1", "/api/v1/write", "/config/v1/rules/page", "/api/v1/admin/tenants"} {
+			for _, method := range []string{http.MethodGet, http.MethodPost} {
+				require.Equal(t, http.StatusForbidden, statusFor("pages.example:9240", method, address+path), "%s %s%s", method, address, path)
+			}
+		}
+		require.Equal(t, http.StatusOK, statusFor("pages.example:9240", http.MethodGet, address+"/-/healthy"))
+	}
+	query := n.HTTPAddr() + "/api/v1/query?query=1"
+	require.Equal(t, http.StatusOK, statusFor("localhost:9240", http.MethodGet, query))
+
+	wanted.Access.Required = true
+	_, err := n.Reload()
+	require.NoError(t, err)
+	require.Equal(t, http.StatusUnauthorized, statusFor("pages.example:9240", http.MethodGet, query))
+	require.Equal(t, http.StatusForbidden, statusFor("pages.example:9240", http.MethodGet, n.AdminAddr()+"/"))
 }
 
 func TestTheAdminAPIIsOnThePublicListenerOnlyWhenAskedFor(t *testing.T) {

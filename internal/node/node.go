@@ -371,9 +371,6 @@ func (n *Node) serve() error {
 	}
 	n.status.started(n.replicas, n.meta, n.member.links, n.options.Now)
 	n.logger.Info("listening", "http", n.HTTPAddr(), "admin", n.AdminAddr(), "peer", n.member.port.Address())
-	if s := &n.settings; s.HTTP.EnableAdminAPI && s.HTTP.AllowedHosts == "" && !s.Access.Required && s.HTTP.WebConfigFile == "" {
-		n.logger.Warn("http.listen serves the admin API without credentials, under any host name; set http.allowed_hosts or access.required")
-	}
 	return nil
 }
 

@@ -105,6 +105,7 @@ func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
 	receiver := newAlertmanager(t)
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Ruler.AlertmanagerURL = true, strings.Replace(receiver.URL, "//", "//user:secret@", 1)+"/am"
+	s.HTTP.CORSOrigin = `http://grafana\.example\.org`
 	s.Ruler.ExternalLabels = "region=eu,severity=none"
 	n := startRulers(t, s)[0]
 	server := n.client()

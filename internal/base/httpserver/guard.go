@@ -21,6 +21,18 @@ type hosts struct {
 	names []string
 }
 
+// hostsOf returns the names that a server on an address allows to everybody. On loopback, only the address keeps
+// others out, and a page in the user's browser can reach it.
+func hostsOf(config Config, address net.Addr) hosts {
+	tcp, ok := address.(*net.TCPAddr)
+	local := config.Private || ok && tcp.IP.IsLoopback()
+	h := hosts{any: len(config.Hosts) == 0 && !local}
+	for _, name := range config.Hosts {
+		h.names = append(h.names, strings.ToLower(name))
+	}
+	return h
+}
+
 // allow reports whether a Host header is allowed.
 func (h hosts) allow(header string) bool {
 	if h.any || header == "" { // browsers always send it
@@ -38,6 +50,19 @@ func (h hosts) allow(header string) bool {
 		domain, wildcard := strings.CutPrefix(name, "*")
 		return host == name || wildcard && strings.HasSuffix(host, domain)
 	})
+}
+
+// allowsHost reports whether a request may use its Host header. Without a list of names, a server that authenticates
+// allows all of them, because a browser has no credentials for another site's name.
+func (s *Server) allowsHost(r *http.Request) bool {
+	if s.hosts.allow(r.Host) {
+		return true
+	}
+	if len(s.hosts.names) > 0 {
+		return false
+	}
+	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	return hasCertificate || s.config.RequiresCredentials()
 }
 
 // SameOrigin refuses requests that a browser sends for a page of another site: those

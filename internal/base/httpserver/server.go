@@ -54,12 +54,14 @@ type Config struct {
 	// Server asks it only about probes and during a start; all other requests are for the
 	// handler to judge.
 	Identify func(*http.Request) error
+	// RequiresCredentials reports whether the handler rejects unknown senders at present. Nil means that it never does.
+	RequiresCredentials func() bool
 	// Private means that only operators use the server: the Host header must match, and
 	// cross-site requests are refused.
 	Private bool
 	// Hosts are the allowed names in the Host header besides IP addresses and
 	// localhost; "*.example.com" matches all names below it. If it is empty, all are
-	// allowed, unless the server is Private.
+	// allowed, unless the server is Private, or is on loopback and authenticates nobody.
 	Hosts []string
 	// WrongHost is told of each request that gets a 403 for its Host header. It may be nil.
 	WrongHost func(*http.Request)
@@ -105,13 +107,12 @@ func Listen(ctx context.Context, config Config) (*Server, error) {
 }
 
 func newServer(socket net.Listener, config Config, file *webFile) *Server {
-	s := &Server{config: config, socket: socket, web: file, begun: make(chan struct{})}
+	s := &Server{config: config, hosts: hostsOf(config, socket.Addr()), socket: socket, web: file, begun: make(chan struct{})}
 	if s.config.Identify == nil {
 		s.config.Identify = func(*http.Request) error { return nil }
 	}
-	s.hosts.any = len(config.Hosts) == 0 && !config.Private
-	for _, name := range config.Hosts {
-		s.hosts.names = append(s.hosts.names, strings.ToLower(name))
+	if s.config.RequiresCredentials == nil {
+		s.config.RequiresCredentials = func() bool { return false }
 	}
 	s.server = &http.Server{
 		Handler:           s.outermost(),
@@ -219,12 +220,12 @@ func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 	r = timed(w, r, patience)
 	switch {
 	case probe && !s.config.AuthenticateProbes:
-		s.serveProbe(w, r, s.config.WebConfigFile == "" && s.hosts.allow(r.Host) && s.config.Identify(r) == nil)
+		s.serveProbe(w, r, s.config.WebConfigFile == "" && s.allowsHost(r) && s.config.Identify(r) == nil)
 		return
 	case surplus && !probe:
 		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "all connections that the limit of open files allows are busy; retry later"))
 		return
-	case !s.hosts.allow(r.Host):
+	case !s.allowsHost(r):
 		if s.config.WrongHost != nil {
 			s.config.WrongHost(r)
 		}

@@ -195,7 +195,8 @@ func TestAProbeTellsStrangersNoReason(t *testing.T) {
 		host   string
 		told   bool
 	}{
-		"an open listener":              {Config{}, "quorate.example.com", true},
+		"an open listener":              {Config{}, "localhost", true},
+		"an open listener, rebinding":   {Config{}, "other.example.com", false},
 		"a listener with users":         {Config{Identify: known}, "localhost", false},
 		"a listener with TLS":           {Config{WebConfigFile: webConfig(t, "")}, "localhost", false},
 		"the admin listener":            {Config{Private: true}, "localhost", true},
