@@ -37,6 +37,7 @@ type activeQuery struct {
 	since        time.Time
 	cancel       context.CancelCauseFunc
 	from         string
+	who, address string
 	read         *queryctx.Reading // counts what it reads, or nil
 }
 
@@ -56,6 +57,7 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 	r, ok := requestOf(ctx)
 	if ok {
 		q.tenant, q.from, q.read = r.name, r.sender(ctx), &r.read
+		q.who, q.address = r.who, r.address
 		if !r.namesUnknown { // else no tenant's users may see the query
 			q.tenantIDs = r.tenants
 		}
@@ -75,8 +77,8 @@ func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs,
 			queried.charge(r, took, samples)
 		}
 		a.ended.Note(querylog.Run{
-			Tenant: q.tenant, TenantIDs: q.tenantIDs, Query: q.text, From: q.from, Ended: time.Now(), Took: took, Samples: samples,
-			Failed: err != nil && !errors.Is(request.Err(), context.Canceled),
+			Tenant: q.tenant, TenantIDs: q.tenantIDs, Query: q.text, From: q.from, Who: q.who, Address: q.address,
+			Ended: time.Now(), Took: took, Samples: samples, Failed: err != nil && !errors.Is(request.Err(), context.Canceled),
 		})
 	}()
 	samples, err = do(ctx)
@@ -138,6 +140,8 @@ type activeQueryJSON struct {
 	End     time.Time `json:"end"`
 	Step    float64   `json:"step"`
 	Seconds float64   `json:"seconds"`
+	Who     string    `json:"who,omitempty"`
+	Address string    `json:"address,omitempty"`
 }
 
 func (q *activeQuery) id() string { return strconv.FormatUint(q.number, 16) }
@@ -145,7 +149,7 @@ func (q *activeQuery) id() string { return strconv.FormatUint(q.number, 16) }
 func (q *activeQuery) describe() activeQueryJSON {
 	return activeQueryJSON{
 		ID: q.id(), Tenant: q.tenant, Query: q.text, Start: withinJSON(q.start), End: withinJSON(q.end),
-		Step: q.step.Seconds(), Seconds: time.Since(q.since).Round(time.Millisecond).Seconds(),
+		Step: q.step.Seconds(), Seconds: time.Since(q.since).Round(time.Millisecond).Seconds(), Who: q.who, Address: q.address,
 	}
 }
 
@@ -182,6 +186,7 @@ func (a *API) serveCancelQuery(all bool) http.HandlerFunc {
 		for _, q := range a.active.of(nameOf(r), all) {
 			if q.id() == id {
 				q.cancel(errCanceledByHand)
+				a.config.Canceled(r.Context(), q.tenant)
 				a.respond(w, q.describe(), nil)
 				return
 			}
@@ -228,7 +233,7 @@ func (a *API) CancelQuery(id string) *querylog.Running {
 func (q *activeQuery) running(now time.Time) querylog.Running {
 	r := querylog.Running{
 		ID: q.id(), Tenant: q.tenant, Query: querylog.Cut(q.text), Start: withinJSON(q.start), End: withinJSON(q.end), Step: q.step.Seconds(),
-		Since: q.since.UTC(), Seconds: now.Sub(q.since).Seconds(), From: q.from,
+		Since: q.since.UTC(), Seconds: now.Sub(q.since).Seconds(), From: q.from, Who: q.who, Address: q.address,
 	}
 	if q.read != nil {
 		r.Samples = q.read.Samples()

@@ -71,6 +71,10 @@ type Config struct {
 	// Answered is told once how long each query took for its sender, with all waiting. It may
 	// be nil, and WithConfig does not change it.
 	Answered func(took time.Duration)
+	// Who names the token or user of a request's context, for the logs and lists of queries. It may be nil.
+	Who func(context.Context) string
+	// Canceled is told the tenant of the query that a request has cancelled. It may be nil.
+	Canceled func(ctx context.Context, tenant string)
 	// Use counts which metrics requests read. It may be nil.
 	Use *metricuse.Table
 	// Reports tells the cost and use of metrics. If it is nil, their endpoints answer 404.
@@ -202,6 +206,12 @@ func (c Config) withDefaults() (Config, *regexp.Regexp, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Who == nil {
+		c.Who = func(context.Context) string { return "" }
+	}
+	if c.Canceled == nil {
+		c.Canceled = func(context.Context, string) {}
 	}
 	if c.Gatherer == nil {
 		c.Gatherer = prometheus.NewRegistry()

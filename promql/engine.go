@@ -134,6 +134,7 @@ func (q listedQuery) logSlow(of *activeQuery, err error) {
 		return
 	}
 	about := []any{"seconds", took.Seconds(), "tenant", of.tenant, "query", of.text, "start", of.start, "end", of.end, "step", of.step, "samples", q.Stats().Samples.TotalSamples}
+	about = append(about, "who", of.who, "from", of.address, "client", of.from) // the first two as in the audit log
 	if err != nil {
 		about = append(about, "err", err)
 	}

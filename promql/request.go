@@ -49,6 +49,8 @@ type request struct {
 	header      http.Header // nil for an evaluation without a request
 	parameters  url.Values  // of the URL and the body
 	filter      seriesfilter.Filter
+	// who and address are the credential's name and the client's host:port. An evaluation without a request has neither.
+	who, address string
 	// ended returns the reason why the request was cancelled, or nil.
 	ended func() error
 	// response is where the codec sends a large result.
@@ -189,7 +191,7 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 	if ctx, err = answeringFor(ctx, r, parameters); err != nil {
 		return nil, nil, err
 	}
-	req := &request{ended: ctx.Err, header: r.Header, parameters: parameters, consistency: consistency}
+	req := &request{ended: ctx.Err, header: r.Header, parameters: parameters, consistency: consistency, who: a.config.Who(ctx), address: r.RemoteAddr}
 	if seriesfilter.Given(parameters) {
 		if req.filter, err = seriesfilter.Of(r); err != nil {
 			return nil, nil, err

@@ -33,9 +33,9 @@ func TestCtlSaysWhatWasDone(t *testing.T) {
 		"controllers resume repair":        {`null`, "loop repair is resumed\n"},
 		"controllers pause repair -o json": {`null`, ""},
 		"controllers plan":                 {`[{"loop":"drain","error":"sets [3] wait"}]`, "drain  -    -        sets [3] wait\n"},
-		"queries list":                     {`{"running":[{"id":"a1","query":"up","node":"b"}],"ended":[]}`, "a1  -       -        -      -    -     up     b     -\n"},
+		"queries list":                     {`{"running":[{"id":"a1","query":"up","node":"b","who":"token a","address":"c:1"}],"ended":[]}`, "a1  -       -        -      -    -     up     b     -     token a  c:1\n"},
 		"queries list -o json":             {`{"running":[{"id":"a1"}]}`, `"id": "a1"`},
-		"queries top":                      {`{"ended":[{"seconds":12,"query":"up"}],"missing":["c"]}`, "12       -       -     -        -        -       -     up\n"},
+		"queries top":                      {`{"ended":[{"seconds":12,"query":"up","who":"token a"}],"missing":["c"]}`, "12       -       -     -        -        -       -     token a  -        up\n"},
 		"queries cancel a1":                {`{"query":"up"}`, "cancelled: up\n"},
 		"nodes list":                       {`[{"name":"a","heard":"unknown"}]`, "unknown"},
 	} {

@@ -22,7 +22,7 @@ type ctlQueriesList struct{ adminFlags }
 func (c *ctlQueriesList) run(ctx context.Context, p process) error {
 	columns := []column{
 		{"id", "id"}, {"tenant", "tenant"}, {"seconds", "seconds"}, {"start", "start"}, {"end", "end"}, {"step", "step"},
-		{"query", "query"}, {"node", "node"}, {"from", "from"},
+		{"query", "query"}, {"node", "node"}, {"from", "from"}, {"who", "who"}, {"address", "address"},
 	}
 	err := c.ofCluster(ctx, p, func(all clusterQueries) json.RawMessage { return all.Running }, columns...)
 	if !errors.Is(err, errOnlyOwnQueries) {
@@ -39,7 +39,7 @@ type ctlQueriesTop struct{ adminFlags }
 func (c *ctlQueriesTop) run(ctx context.Context, p process) error {
 	return c.ofCluster(ctx, p, func(all clusterQueries) json.RawMessage { return all.Ended },
 		column{"seconds", "seconds"}, column{"tenant", "tenant"}, column{"runs", "runs"}, column{"longest", "longest"}, column{"samples", "samples"},
-		column{"failed", "failed"}, column{"from", "from"}, column{"query", "query"})
+		column{"failed", "failed"}, column{"from", "from"}, column{"who", "who"}, column{"address", "address"}, column{"query", "query"})
 }
 
 // clusterQueries is admin.ClusterQueries, with lists as the node has sent them.

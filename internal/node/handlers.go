@@ -227,6 +227,8 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 		TenantLimits: g.limits.of,
 		Queried:      g.meter.Queried,
 		Answered:     g.vitals.Query,
+		Who:          access.Who,
+		Canceled:     access.AuditTenant,
 		Use:          g.use.table,
 		Reports:      g.use.reports,
 		Admin:        g.data.deleter,

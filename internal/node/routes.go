@@ -353,7 +353,7 @@ func (t *routeTable) adminHandler() *http.ServeMux {
 	mux := http.NewServeMux()
 	control := t.listeners.access
 	for _, r := range t.adminRoutes() {
-		mux.Handle(r.pattern, control.RejectConfined(control.Trusted(r.handler)))
+		mux.Handle(r.pattern, control.RejectConfined(control.Trusted(r.need, r.handler)))
 	}
 
 	// GET /

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ops/problems"
 	"github.com/quorate/quorate/internal/query/patternlint"
+	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/transfer/forward"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -135,6 +136,7 @@ func (a *forwarderAPI) forwarderOf(ctx context.Context, parameters url.Values) (
 	if !found {
 		return command, quorate.Errorf(quorate.NotFound, "tenant %q does not exist: create it first, or write a sample, or name another one (--tenant in ctl)", name)
 	}
+	access.AuditTenant(ctx, tenant.Name)
 	command.Tenant, command.Name = tenant.ID, parameters.Get("name")
 	return command, nil
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/querylog"
+	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -85,18 +87,24 @@ func (a *queryAPI) cancelQuery(r *http.Request) (any, error) {
 	}
 	if slices.Contains(among, a.self) {
 		if canceled := a.cancelHere(id); len(canceled) > 0 {
-			return canceled[0], nil
+			return audited(r.Context(), canceled[0]), nil
 		}
 	}
 	others := slices.DeleteFunc(among, func(node quorate.NodeID) bool { return node == a.self })
 	answers, missing := askNodes[[]querylog.Running](r.Context(), a.cluster, others, nodeproto.MethodNodeCancelQuery, &nodeproto.CancelQueryRequest{Id: id})
 	if canceled := slices.Concat(answers...); len(canceled) > 0 {
-		return canceled[0], nil
+		return audited(r.Context(), canceled[0]), nil
 	}
 	if len(missing) > 0 {
 		return nil, quorate.Errorf(quorate.Unavailable, "no query %q on the nodes that answer; %s did not", id, strings.Join(namesOf(missing), ", "))
 	}
 	return nil, quorate.Errorf(quorate.NotFound, "no query %q: it has ended, or the ID is wrong; quorate ctl queries list shows the IDs", id)
+}
+
+// audited names the tenant of a cancelled query in the audit log.
+func audited(ctx context.Context, canceled querylog.Running) querylog.Running {
+	access.AuditTenant(ctx, canceled.Tenant)
+	return canceled
 }
 
 // cancelHere cancels a query of this node and returns it, if it is here.

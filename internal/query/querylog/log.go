@@ -29,6 +29,7 @@ type Covers func(tenants ...quorate.TenantID) bool
 // Run is a query that has ended.
 type Run struct {
 	Tenant, Query, From string
+	Who, Address        string
 	TenantIDs           []quorate.TenantID // of those that Tenant names
 	Ended               time.Time
 	Took                time.Duration
@@ -48,9 +49,14 @@ type key struct{ tenant, query string }
 
 type group struct {
 	tenants []quorate.TenantID
-	from    string
+	last    sender
 	slots   [slots]slot
 }
+
+// sender is who has asked for a run.
+type sender struct{ from, who, address string }
+
+func (s sender) bytes() int { return len(s.from) + len(s.who) + len(s.address) }
 
 // slot has the runs of five minutes.
 type slot struct {
@@ -62,12 +68,13 @@ type slot struct {
 func numberOf(at time.Time) int64 { return at.UnixNano() / int64(slotTime) }
 
 func (k key) bytes(g *group) int {
-	return groupBytes + len(k.tenant) + len(k.query) + len(g.from) + 8*len(g.tenants)
+	return groupBytes + len(k.tenant) + len(k.query) + g.last.bytes() + 8*len(g.tenants)
 }
 
 // Note adds a run.
 func (l *Log) Note(r Run) {
 	k := key{r.Tenant, Cut(r.Query)}
+	last := sender{strings.Clone(r.From), r.Who, r.Address} // From may be a part of a long header
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := l.groups[k]
@@ -77,7 +84,7 @@ func (l *Log) Note(r Run) {
 		g = nil
 	}
 	if g == nil {
-		g = &group{tenants: slices.Clone(r.TenantIDs), from: strings.Clone(r.From)}
+		g = &group{tenants: slices.Clone(r.TenantIDs), last: last}
 		k = key{strings.Clone(k.tenant), strings.Clone(k.query)} // they may be parts of a whole request
 		if l.bytes += k.bytes(g); l.bytes > MaxBytes {
 			l.forget(r.Ended)
@@ -87,10 +94,9 @@ func (l *Log) Note(r Run) {
 			l.groups = make(map[key]*group)
 		}
 		l.groups[k] = g
-	} else if g.from != r.From {
-		l.bytes += len(r.From) - len(g.from)
-		g.from = strings.Clone(r.From)
 	}
+	l.bytes += last.bytes() - g.last.bytes()
+	g.last = last
 	number := numberOf(r.Ended)
 	s := &g.slots[number%slots]
 	if s.number != number {
@@ -150,7 +156,7 @@ func (l *Log) Costliest(now time.Time, covers Covers) []Ended {
 	for k, g := range l.groups {
 		if s := g.sum(now); s.runs > 0 && covers(g.tenants...) {
 			list = append(list, Ended{
-				Query: k.query, Tenant: k.tenant, From: g.from, Runs: s.runs, Seconds: s.took.Seconds(),
+				Query: k.query, Tenant: k.tenant, From: g.last.from, Who: g.last.who, Address: g.last.address, Runs: s.runs, Seconds: s.took.Seconds(),
 				Longest: s.longest.Seconds(), Samples: s.samples, Failed: s.failed,
 			})
 		}

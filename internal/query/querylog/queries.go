@@ -46,6 +46,10 @@ type Running struct {
 	Samples int64 `json:"samples,omitempty"`
 	// From is who asks, as far as the request says so.
 	From string `json:"from,omitempty"`
+	// Who is the token, user or certificate, as in the audit log. A rule has none.
+	Who string `json:"who,omitempty"`
+	// Address is the client's host and port.
+	Address string `json:"address,omitempty"`
 }
 
 // Ended are all runs of a query in the last hour.
@@ -54,7 +58,11 @@ type Ended struct {
 	Tenant string `json:"tenant"`
 	// From is who asked last.
 	From string `json:"from,omitempty"`
-	Runs int64  `json:"runs"`
+	// Who is the token, user or certificate of the last run.
+	Who string `json:"who,omitempty"`
+	// Address is the client of the last run.
+	Address string `json:"address,omitempty"`
+	Runs    int64  `json:"runs"`
 	// Seconds is the time of all runs, without the time that they waited for others. Longest
 	// is that of the longest run.
 	Seconds float64 `json:"seconds"`

@@ -388,9 +388,9 @@ func TestChangesAreLogged(t *testing.T) {
 	}{
 		{b.Guard(AdminCluster, refuse, change), http.MethodPost, "tenant=acme", `who="token grafana" from=192.0.2.1:1234 method=POST path=/alter parameters="policy=b&tenant=acme" code=200 err=""`},
 		{b.Guard(AdminCluster, refuse, change), http.MethodDelete, "", "method=DELETE path=/alter parameters=\"policy=b\" code=404 err=\"no such tenant\""},
-		{b.Trusted(change), http.MethodPost, "tenant=acme", `who=nobody`},
-		{b.Trusted(change), http.MethodPost, "point=7&accept_loss=true&bucket=2&broken=true", `"accept_loss=true&broken=true&bucket=2&point=7&policy=b"`},
-		{b.Trusted(change), http.MethodGet, "", ""},
+		{b.Trusted(AdminCluster, change), http.MethodPost, "tenant=acme", `who=nobody`},
+		{b.Trusted(AdminCluster, change), http.MethodPost, "point=7&accept_loss=true&bucket=2&broken=true", `"accept_loss=true&broken=true&bucket=2&point=7&policy=b"`},
+		{b.Trusted(AdminCluster, change), http.MethodGet, "", ""},
 	} {
 		b.log.Reset()
 		r := httptest.NewRequest(tc.method, "/alter?policy=b", strings.NewReader(tc.body))
@@ -403,9 +403,38 @@ func TestChangesAreLogged(t *testing.T) {
 	}
 }
 
+func TestAChangeIsLoggedWithItsTenant(t *testing.T) {
+	all := metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, AllTenants: true}
+	for name, tc := range map[string]struct {
+		token              metasvc.TokenSpec
+		need               Need
+		header, parameters string
+		want               string
+	}{
+		"the header":                   {all, Delete, "globex", "", "globex"},
+		"an alias":                     {all, AdminTenant, "ajax", "", "acme"},
+		"the default tenant":           {all, AdminTenant, "", "", "usual"},
+		"the token's only tenant":      {metasvc.TokenSpec{Scopes: metasvc.ScopeAdmin, Tenants: []quorate.TenantID{2}}, Delete, "", "", "globex"},
+		"a parameter without effect":   {all, Delete, "globex", "tenant=acme", "globex"},
+		"the parameter":                {all, AdminCluster, "globex", "tenant=ajax", "acme"},
+		"several tenants":              {all, AdminCluster, "", "tenant=acme&tenant=globex", "acme|globex"},
+		"a header without effect":      {all, AdminCluster, "globex", "", `""`},
+		"a secret instead of the name": {all, Delete, secret, "", SecretPrefix + "xxxxx"},
+	} {
+		b := newBench(t, bearer(tc.token))
+		b.config.DefaultTenant = func() string { return "usual" }
+		r := request(tc.header, "Bearer "+secret)
+		r.URL.RawQuery = tc.parameters
+		b.serve(r, tc.need)
+		if got := b.log.String(); !strings.HasSuffix(got, " tenant="+tc.want+"\n") {
+			t.Errorf("%s: logged %q, want the tenant %s", name, got, tc.want)
+		}
+	}
+}
+
 func TestNoSecretIsLogged(t *testing.T) {
 	b := newBench(t, bearer(metasvc.TokenSpec{Scopes: metasvc.ScopeRead, Tenants: []quorate.TenantID{1}}))
-	quoting := b.Trusted(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	quoting := b.Trusted(AdminCluster, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		httperror.Refuse(w, quorate.Errorf(quorate.Invalid, "%s and %s are invalid", body, r.URL.Query().Get("name")))
 	}))
@@ -443,7 +472,7 @@ func TestABodyReachesTheHandlerWhateverItsTypeSays(t *testing.T) {
 	for _, sent := range []string{"", "name: load; %zz\n", strings.Repeat("a=b&", 4<<20)} {
 		for _, contentType := range []string{"application/x-www-form-urlencoded", "application/yaml", ""} {
 			var got []byte
-			handler := b.Trusted(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			handler := b.Trusted(AdminCluster, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				var err error
 				if got, err = io.ReadAll(r.Body); err != nil {
 					t.Error(err)

@@ -1,11 +1,13 @@
 package access
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -99,21 +101,54 @@ func (a *audit) forgetLocked(now time.Time) {
 	}
 }
 
-// change serves an operator's request and logs it if it may change something.
-func (a *audit) change(w http.ResponseWriter, r *http.Request, from sender, next http.Handler) {
+// serveAudited serves an operator's request and logs it if it may change something.
+func (c *Control) serveAudited(w http.ResponseWriter, r *http.Request, from sender, need Need, next http.Handler) {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions {
 		next.ServeHTTP(w, r)
 		return
 	}
 	parameters, document := parametersOf(r)
+	tenant := c.currentName(r.Context(), c.tenantNamed(r, need, parameters)) // before the request renames or deletes it
 	answer := &answer{ResponseWriter: w, code: http.StatusOK}
-	next.ServeHTTP(answer, r)
+	next.ServeHTTP(answer, r.WithContext(context.WithValue(r.Context(), tenantKey{}, &tenant)))
 	reason := answer.reason()
 	if document && answer.code == http.StatusBadRequest {
 		reason = "the request is invalid; the reason is only in the response, because it may quote the body"
 	}
-	a.logger.Info("admin request", "who", from.String(), "from", r.RemoteAddr, "method", r.Method, "path", loggable(r.URL.Path),
-		"parameters", loggable(parameters.Encode()), "code", answer.code, "err", loggable(reason))
+	c.audit.logger.Info("admin request", "who", from.String(), "from", r.RemoteAddr, "method", r.Method, "path", loggable(r.URL.Path),
+		"parameters", loggable(parameters.Encode()), "code", answer.code, "err", loggable(reason), "tenant", loggable(tenant))
+}
+
+// tenantNamed returns the tenants that an operator's request names, separated by "|". Endpoints for the
+// whole cluster ignore the header.
+func (c *Control) tenantNamed(r *http.Request, need Need, parameters url.Values) string {
+	if !rules[need].tenant {
+		return strings.Join(parameters["tenant"], "|")
+	}
+	name, _ := c.config.Tenancy.FromRequest(r) // the endpoint reports the error
+	return name
+}
+
+// currentName returns the name of the tenant that has an alias. It returns any other text unchanged.
+func (c *Control) currentName(ctx context.Context, name string) string {
+	if name == "" {
+		return ""
+	}
+	tenant, found, err := c.config.Metadata().Tenant(ctx, name)
+	if !found || err != nil {
+		return name
+	}
+	return tenant.Name
+}
+
+type tenantKey struct{}
+
+// AuditTenant names the tenant in the audit log's record of a request. It is for endpoints that find their tenant
+// in another way than by the header or the parameter tenant. Only the handler's own goroutine may call it.
+func AuditTenant(ctx context.Context, name string) {
+	if tenant, audited := ctx.Value(tenantKey{}).(*string); audited {
+		*tenant = name
+	}
 }
 
 // answer notes the result of a request.

@@ -274,7 +274,9 @@ func (c *Control) guard(need Need, confinable bool, refuse func(http.ResponseWri
 			}
 			refuse(w, r, err)
 		case need.administers():
-			c.audit.change(w, r, from, next)
+			c.serveAudited(w, r, from, need, next)
+		case need == Read:
+			next.ServeHTTP(w, withSender(r, from))
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -288,10 +290,10 @@ func isConsoleLogin(r *http.Request) bool {
 }
 
 // Trusted serves every request and logs it. It is for a listener that only operators can
-// reach.
-func (c *Control) Trusted(next http.Handler) http.Handler {
+// reach. need only says how a request names its tenant.
+func (c *Control) Trusted(need Need, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c.audit.change(w, r, sender{}, next)
+		c.serveAudited(w, r, sender{}, need, next)
 	})
 }
 

@@ -46,6 +46,23 @@ func (s sender) String() string {
 	return s.kind + " " + s.name
 }
 
+type senderKey struct{}
+
+// withSender returns a request whose context knows its sender.
+func withSender(r *http.Request, from sender) *http.Request {
+	if from.kind == "" {
+		return r
+	}
+	return r.WithContext(context.WithValue(r.Context(), senderKey{}, from))
+}
+
+// Who names the sender of a request that needs Read, as the audit log does: "token grafana", "user ann",
+// "certificate app.example.org" or "nobody".
+func Who(ctx context.Context) string {
+	from, _ := ctx.Value(senderKey{}).(sender)
+	return from.String()
+}
+
 func senderOf(t *metasvc.Token) sender { return sender{kind: "token", name: t.Name, token: t} }
 
 // The reasons for refusals, as metrics and logs have them.
