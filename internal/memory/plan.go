@@ -49,6 +49,8 @@ type Shares struct {
 	WriteCaches int64
 	// MetricUse bounds the counts of who reads which metrics.
 	MetricUse int64
+	// Alerts bounds the alerts of each tenant.
+	Alerts int64
 	// List is what a list of series may take to remember those that it has sent.
 	List int64
 	// RowBuffers bounds the memory that queries lend to their rows, and use again.
@@ -72,6 +74,7 @@ func SharesOf(limit int64) Shares {
 		SmallSeals:    limit / 32,
 		WriteCaches:   limit / 32,
 		MetricUse:     min(limit/64, MaxMetricUse),
+		Alerts:        limit / 16,
 		List:          limit / 32,
 		RowBuffers:    min(limit/32, maxRowBuffers),
 		Growth:        max(limit-largeLimit, 0) / growthPart,

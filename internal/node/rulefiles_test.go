@@ -15,7 +15,7 @@ import (
 
 func TestAClusterEvaluatesItsRuleFiles(t *testing.T) {
 	t.Parallel()
-	const object = "kind: PrometheusRule\nmetadata: {name: ovens}\nspec:\n  groups:\n  - {name: g, interval: 200ms, query_offset: 0s, rules: [{record: seven, expr: vector(7)}]}\n"
+	const object = "kind: PrometheusRule\nmetadata: {name: ovens}\nspec:\n  groups:\n  - {name: g, interval: 1s, query_offset: 0s, rules: [{record: seven, expr: vector(7)}]}\n"
 	settings := testserver.Founders(t, 3)
 	save := func(node int, text string) {
 		if err := os.WriteFile(filepath.Join(settings[node].Ruler.Directory, "a.yml"), []byte(text), 0o644); err != nil {

@@ -42,6 +42,7 @@ type ruleService struct {
 	meta     *metanode.Service
 	handlers *liveHandlers
 	status   *status
+	limits   *tenantLimits
 
 	backlog *backlog.Watcher
 	ruler   *ruler.Ruler
@@ -50,6 +51,7 @@ type ruleService struct {
 
 // open makes the ruler and the loader of files. They run when the handlers are built.
 func (s *ruleService) open(samples promql.Queryable, o Options) (err error) {
+	s.limits = &tenantLimits{client: s.meta.Client}
 	s.backlog = s.newBacklogWatcher(o)
 	if s.ruler, err = s.newRuler(samples, o); err != nil {
 		return fmt.Errorf("rules: %w", err)
@@ -93,12 +95,26 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 		},
 		Samples:     func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(samples, tenant) },
 		Write:       s.writeResults,
+		Limits:      s.limitsOf,
+		AlertBytes:  memoryPlan(s.settings).Alerts,
 		Notify:      to,
 		ExternalURL: externalURL,
 		Console:     s.settings.HTTP.Console,
 		Logger:      o.Logger,
 		Registerer:  o.Registry,
 	})
+}
+
+func (s *ruleService) limitsOf(ctx context.Context, tenant string) (*limits.Limits, error) {
+	_, l, err := s.limits.of(ctx, tenant)
+	return l, err
+}
+
+// permit returns what decides which groups a tenant may store.
+func (s *ruleService) permit() ruler.Permit {
+	return ruler.Permit{Limits: s.limitsOf, Expression: func(ctx context.Context, tenant, expression string) error {
+		return s.handlers.Load().queries.CheckFunctions(ctx, tenant, expression)
+	}}
 }
 
 // writeResults writes the results of a tenant's rules as a sender does.
@@ -147,7 +163,7 @@ func (s *ruleService) ruleRoutes(signed func(http.Handler) http.Handler) (routes
 			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: signed(lists.Serve(path)), confinable: true})
 		}
 	}
-	changes := httpserver.SameOrigin(ruler.ConfigHandler(s.meta.Client, tenancyOf(s.settings), liveTenantNames(s.meta.Client, s.live), s.handlers.Load().queries.CheckFunctions, s.settings.Ruler.Directory != ""))
+	changes := httpserver.SameOrigin(ruler.ConfigHandler(s.meta.Client, tenancyOf(s.settings), liveTenantNames(s.meta.Client, s.live), s.permit(), s.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
 			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes, confinable: true},
@@ -176,18 +192,24 @@ func CheckRuleFiles(ctx context.Context, s *config.Config, declared registry.Fil
 	if s.Ruler.Directory == "" {
 		return nil, nil
 	}
-	functions := make(map[string]limits.Functions)
-	err = ruleDirectory(s).Check(ctx, func(ctx context.Context, tenant, expression string) error {
-		if _, known := functions[tenant]; !known {
+	known := make(map[string]*limits.Limits)
+	limitsOf := func(tenant string) *limits.Limits {
+		if known[tenant] == nil {
 			own, exists := declared.Tenants[tenant]
 			if !exists && !s.MultiTenancy.CreateTenants {
 				warnings = append(warnings, fmt.Sprintf("the rules of tenant %q apply only if it exists, since multi_tenancy.create_tenants is off", tenant))
 			}
 			l := limits.Defaults()
 			l.Apply(slices.Concat(declared.Limits, own.Limits))
-			functions[tenant] = l.Functions
+			known[tenant] = &l
 		}
-		return promql.CheckFunctions(ctx, s.Query.ExperimentalFunctions, functions[tenant], expression)
+		return known[tenant]
+	}
+	err = ruleDirectory(s).Check(ctx, ruler.Permit{
+		Limits: func(_ context.Context, tenant string) (*limits.Limits, error) { return limitsOf(tenant), nil },
+		Expression: func(ctx context.Context, tenant, expression string) error {
+			return promql.CheckFunctions(ctx, s.Query.ExperimentalFunctions, limitsOf(tenant).Functions, expression)
+		},
 	})
 	return warnings, err
 }
@@ -196,10 +218,7 @@ func CheckRuleFiles(ctx context.Context, s *config.Config, declared registry.Fil
 func (s *ruleService) newRuleLoader(o Options) (*ruledir.Loader, error) {
 	return ruledir.New(ruledir.Config{
 		Directory: ruleDirectory(s.settings), Metadata: s.meta.Client, Tenants: liveTenantNames(s.meta.Client, s.live),
-		Permit: func(ctx context.Context, tenant, expression string) error {
-			return s.handlers.Load().queries.CheckFunctions(ctx, tenant, expression)
-		},
-		Self: s.self, Peers: s.port, Leads: func() bool { return s.meta.Leader() == s.self },
+		Permit: s.permit(), Self: s.self, Peers: s.port, Leads: func() bool { return s.meta.Leader() == s.self },
 		Now: o.Now, Logger: o.Logger, Registerer: o.Registry,
 	})
 }

@@ -79,7 +79,7 @@ func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled, s.Query.ExperimentalFunctions = true, true
 	server := startRulers(t, s)[0].client()
-	const group = "name: g\ninterval: 200ms\nquery_offset: 0s\nrules: [{record: one, expr: 'limitk(1, vector(7))'}]"
+	const group = "name: g\ninterval: 1s\nquery_offset: 0s\nrules: [{record: one, expr: 'limitk(1, vector(7))'}]"
 	setRules(t, server, "acme", "n", group)
 	testwait.Until(t, "the rule's result", func() error {
 		if got := fmt.Sprint(server.Query(t, "acme", "one", time.Now().UnixMilli())); got != "[map[__name__:one] 7]" {
@@ -100,6 +100,22 @@ func TestRulesMayUseTheExperimentalFunctionsOfTheirTenant(t *testing.T) {
 	})
 }
 
+func TestGroupsObeyTheLimitsOfTheirTenant(t *testing.T) {
+	t.Parallel()
+	server := startRulers(t, testserver.Settings(t.TempDir()))[0].client()
+	rejects := func(group, limit string) {
+		t.Helper()
+		status, text := server.Request(t, http.MethodPost, "/config/v1/rules/n", strings.NewReader(group), "X-Scope-OrgID", "acme")
+		require.Equal(t, http.StatusBadRequest, status, text)
+		require.Contains(t, text, limit)
+	}
+	setRules(t, server, "acme", "n", "{name: g, interval: 1s}")
+	rejects("{name: g, interval: 10ms}", "ruler_min_rule_evaluation_interval")
+	server.Operate(t, http.MethodPost, "tenants/limits?tenant=acme&limit=ruler_min_rule_evaluation_interval=0s&limit=ruler_max_rule_groups_per_tenant=1", nil)
+	setRules(t, server, "acme", "n", "{name: g, interval: 500ms}")
+	rejects("{name: second}", "ruler_max_rule_groups_per_tenant")
+}
+
 func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
 	t.Parallel()
 	receiver := newAlertmanager(t)
@@ -118,7 +134,7 @@ func TestRulesAreEvaluatedForTheirTenant(t *testing.T) {
 	write("globex", 1)
 	const group = `# of the team
 name: load
-interval: 200ms
+interval: 1s
 query_offset: 0s
 rules:
   - record: job:m:double
@@ -160,7 +176,7 @@ rules:
 			t.Errorf("%s: %d %s, want %s", path, status, text, want)
 		}
 	}
-	setRules(t, server, "initech", "bad.yml", "name: bad\ninterval: 200ms\nrules: [{record: r, expr: 'm[1m]'}]")
+	setRules(t, server, "initech", "bad.yml", "name: bad\ninterval: 1s\nrules: [{record: r, expr: 'm[1m]'}]")
 	testwait.For(t, "a problem with the rules", func() bool {
 		_, text := server.RequestAdmin(t, http.MethodGet, "/api/v1/admin/problems", nil)
 		return strings.Contains(text, "of tenant initech fail") && strings.Contains(text, "not a vector")

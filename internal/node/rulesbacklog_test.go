@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-const boilerRules = "name: g\ninterval: 200ms\nquery_offset: 0s\nrules: [{alert: NoReadings, expr: absent(celsius)}]"
+const boilerRules = "name: g\ninterval: 1s\nquery_offset: 0s\nrules: [{alert: NoReadings, expr: absent(celsius)}]"
 
 func waitsForBacklog(t *testing.T, s testserver.Server) bool {
 	t.Helper()

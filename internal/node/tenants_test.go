@@ -198,7 +198,7 @@ policies:
 tenants:
   team-a: {policy: year, retention: 90d, limits: {ingestion_rate: 5000}}
 overrides:
-  team-b: {max_global_series_per_user: 10, ruler_max_rules_per_rule_group: 5, compactor_blocks_retention_period: 7d}
+  team-b: {max_global_series_per_user: 10, ruler_tenant_shard_size: 5, compactor_blocks_retention_period: 7d}
 `
 	if err := os.WriteFile(s.MultiTenancy.TenantsFile, []byte(file), 0o600); err != nil {
 		t.Fatal(err)

@@ -32,23 +32,6 @@ type Tenants interface {
 	EnsureTenant(ctx context.Context, name string) (quorate.TenantID, error)
 }
 
-// Permit returns an error if a tenant may not evaluate a valid expression.
-type Permit func(ctx context.Context, tenant, expression string) error
-
-// Group returns the error of a valid group's first rule that a tenant may not evaluate.
-func (p Permit) Group(ctx context.Context, tenant string, g metasvc.RuleText) error {
-	group, err := readStored(g.Text)
-	if err != nil {
-		return err
-	}
-	for i, rule := range group.Rules {
-		if err := p(ctx, tenant, rule.Expr); err != nil {
-			return fmt.Errorf("group %q, rule %d: %w", g.Name, i+1, err)
-		}
-	}
-	return nil
-}
-
 // configAPI serves the rule groups of the request's tenant as YAML.
 type configAPI struct {
 	metadata Metadata
@@ -185,6 +168,9 @@ func (a *configAPI) store(ctx context.Context, name string, commands []metasvc.S
 		if err := a.checkNotFromFile(commands[i]); err != nil {
 			return err
 		}
+	}
+	if err := a.permit.Growth(ctx, name, a.metadata.Map().RuleGroups(), commands...); err != nil {
+		return fmt.Errorf("rules: %w", err)
 	}
 	for i, c := range commands {
 		if _, err := a.metadata.SetRules(ctx, c); err != nil {

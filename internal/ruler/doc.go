@@ -12,6 +12,7 @@
 //   - A group does not read samples that may be under way (package backlog), unless it has waited
 //     too long. Its alerts keep their state meanwhile.
 //   - A recording rule stores its results in the order of time, also those that it fills in.
+//   - Prometheus expands no template that has not passed a trial (package templatelimit).
 //   - Removed rules end their series and alerts, but not those that another rule goes on with.
 //     A group that moves, or whose node stops, ends nothing.
 package ruler

@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/ruler/templatelimit"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -27,6 +29,8 @@ const (
 	defaultOffset = time.Minute
 	// resendDelay is the time after which a firing alert is sent again, as in Prometheus.
 	resendDelay = time.Minute
+	// overLimitPause is how long a group over a limit rests, since its interval may be a millisecond.
+	overLimitPause = time.Second
 )
 
 func usualOffset() time.Duration { return defaultOffset }
@@ -65,23 +69,27 @@ type evaluation struct {
 	wait stopwatch
 	// unended has the series of each rule that the manager does not know, and so would not end.
 	unended map[*rules.AlertingRule][]labels.Labels
+	// alerts counts the memory of the group's alerts. trial is that of the rule that is being evaluated, or nil.
+	alerts *templatelimit.Account
+	trial  *templatelimit.Trial
 	// at is the time of the running evaluation, and began when it really began. left are its
 	// rules, without some that are done.
 	at, began time.Time
 	left      []rules.Rule
 }
 
-// begin prepares the evaluation of a group. change starts it.
-func (r *Ruler) begin(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
+// beginLocked prepares the evaluation of a group. change starts it.
+func (r *Ruler) beginLocked(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 	e := &evaluation{ruler: r, tenant: g.Tenant, logger: r.config.Logger.With("tenant_id", uint64(g.Tenant), "namespace", g.Namespace, "group", g.Name)}
 	e.unended = make(map[*rules.AlertingRule][]labels.Labels)
+	e.alerts = r.shareLocked(g.Tenant).Account()
 	e.end = func(removed removal, grace time.Duration) { r.background.Go(func() { r.end(ctx, removed, grace) }) }
 	evaluating, cancel := context.WithCancel(ctx)
 	e.cancel = cancel
 	e.manager = rules.NewManager(&rules.ManagerOptions{
 		Context:                evaluating,
 		ExternalURL:            r.externalURL(),
-		QueryFunc:              e.query,
+		QueryFunc:              e.queryOfManager,
 		NotifyFunc:             e.notify,
 		AppendableV2:           e,
 		Queryable:              r.config.Samples(g.Tenant),
@@ -147,6 +155,7 @@ func (e *evaluation) stop(removed bool) {
 	e.updating.Lock()
 	defer e.updating.Unlock()
 	e.manager.Stop()
+	e.alerts.Reset()
 	for _, r := range e.edits.take(func(removal) bool { return true }) {
 		e.end(r, graceOf(r.group))
 	}
@@ -184,8 +193,15 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 		e.progress.skipTo(at.Add(g.Interval()))
 		return
 	}
+	if err := e.checkLimits(ctx, g); err != nil {
+		e.skip(g, err)
+		_ = waiting.For(ctx, overLimitPause) // it returns either way
+		e.progress.skipTo(slotFrom(g, time.Now()))
+		return
+	}
 	if e.group != g || !e.restored {
 		e.group = g
+		e.alerts.Reset(g.AlertingRules()...)
 		clear(e.unended)
 		e.progress.follow(g, at)
 	}
@@ -216,6 +232,19 @@ func (e *evaluation) evaluate(ctx context.Context, g *rules.Group, at time.Time)
 	e.endEdited(at)
 }
 
+// checkLimits returns an error if the group exceeds a limit of its tenant. The limit may be younger than the group.
+func (e *evaluation) checkLimits(ctx context.Context, g *rules.Group) error {
+	tenant, _, err := e.ruler.config.Metadata.TenantByID(ctx, e.tenant)
+	if err != nil {
+		return err
+	}
+	l, err := e.ruler.config.Limits(ctx, tenant.Name)
+	if err != nil {
+		return err
+	}
+	return checkGroupLimits(l, g.Interval(), len(g.Rules()))
+}
+
 // evaluateIndependent evaluates the alerting rules that need not wait for missed evaluations. The others
 // keep their alerts. It returns the rules that it has not evaluated.
 func (e *evaluation) evaluateIndependent(ctx context.Context, at time.Time) []rules.Rule {
@@ -235,6 +264,7 @@ func (e *evaluation) run(ctx context.Context, selected []rules.Rule, at time.Tim
 	e.progress.resume(selected, at, e.group.Interval())
 	e.at, e.began, e.left = at, time.Now(), selected
 	rules.DefaultEvalIterationFunc(ctx, e.group, at)
+	e.endTrial()
 	return e.judge(e.group, selected)
 }
 

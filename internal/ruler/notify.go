@@ -21,6 +21,7 @@ func (r *Ruler) Notifier() *notify.Notifier { return r.notifier }
 
 // notify sends the alerts of the rule that is being evaluated.
 func (e *evaluation) notify(ctx context.Context, _ string, alerts ...*rules.Alert) {
+	e.endTrial() // so that other groups need not wait for the rule's write
 	if rule := e.current(); rule != nil {
 		e.send(ctx, rule, alerts)
 	}

@@ -168,14 +168,17 @@ func (e *evaluation) recreate(ctx context.Context, g *rules.Group, rule *rules.A
 // notification.
 func (e *evaluation) create(ctx context.Context, rule *rules.AlertingRule, result upstream.Vector, at time.Time) {
 	rule.ForEachActiveAlert(func(a *rules.Alert) { a.State, a.ResolvedAt = rules.StateInactive, at }) // so that Eval keeps them
-	expression := rule.Query().String()
+	trial, tried := e.beginTrial(rule, at), false
+	defer trial.Close()
 	query := func(ctx context.Context, text string, t time.Time) (upstream.Vector, error) {
-		if text == expression {
-			return result, nil
+		if tried {
+			return trial.Answer(ctx, text, t) // of a template
 		}
-		return e.query(ctx, text, t) // of a template
+		tried = true
+		return trial.Run(ctx, result)
 	}
-	_, _ = rule.Eval(ctx, 0, at, query, e.ruler.externalURL(), 0) // fails if two alerts have the same labels, and then creates none
+	// It creates no alert if two have the same labels, or if a template exceeds a limit.
+	_, _ = rule.Eval(ctx, 0, at, query, e.ruler.externalURL(), 0)
 	rule.ForEachActiveAlert(func(a *rules.Alert) { a.State, a.ResolvedAt = rules.StateInactive, time.Unix(0, 0) })
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ruler/notify"
+	"github.com/quorate/quorate/internal/ruler/templatelimit"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -52,7 +53,10 @@ type Config struct {
 	// Samples returns the samples of a tenant.
 	Samples func(tenant quorate.TenantID) storage.Queryable
 	// Write stores series of a tenant, as writepath.StoreSeries does.
-	Write func(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error)
+	Write  func(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error)
+	Limits TenantLimits
+	// AlertBytes bounds the memory of each tenant's alerts on this node. 0 means defaultAlertBytes.
+	AlertBytes int64
 
 	// Notify says where alerts go. Its external labels are also $externalLabels in templates.
 	Notify notify.Config
@@ -65,6 +69,9 @@ type Config struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
+
+// defaultAlertBytes is for a node without a limit of memory.
+const defaultAlertBytes = 512 << 20
 
 // Ruler evaluates the rule groups of this node.
 type Ruler struct {
@@ -82,6 +89,8 @@ type Ruler struct {
 	known []*metasvc.RuleGroup
 	// running are the groups that this node evaluates.
 	running map[metasvc.RuleGroupID]*evaluation
+	// shares are those of the tenants with running groups.
+	shares map[quorate.TenantID]*templatelimit.Share
 	// unassigned are the groups that have no node.
 	unassigned map[metasvc.RuleGroupID]Failure
 	// background has the rule managers, the evaluations that are being stopped, and the removals.
@@ -92,6 +101,7 @@ type Ruler struct {
 // invalid setting.
 func New(config Config) (*Ruler, error) {
 	r := &Ruler{config: config, unread: rules.NewGroupMetrics(nil), running: make(map[metasvc.RuleGroupID]*evaluation)}
+	r.shares = make(map[quorate.TenantID]*templatelimit.Share)
 	var err error
 	if r.metrics, err = newMetrics(config.Registerer, r); err != nil {
 		return nil, err
@@ -151,7 +161,7 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 		tenants[g.Tenant] = true
 		e := r.running[g.ID]
 		if e == nil {
-			e = r.begin(ctx, g)
+			e = r.beginLocked(ctx, g)
 			r.running[g.ID] = e
 		}
 		e.change(g)
@@ -168,6 +178,15 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 	}
 	r.known, r.unassigned = groups, unassigned
 	r.notifier.Keep(tenants)
+	maps.DeleteFunc(r.shares, func(tenant quorate.TenantID, _ *templatelimit.Share) bool { return !tenants[tenant] })
+}
+
+// shareLocked returns what a tenant's templates and alerts may take of this node.
+func (r *Ruler) shareLocked(tenant quorate.TenantID) *templatelimit.Share {
+	if r.shares[tenant] == nil {
+		r.shares[tenant] = templatelimit.NewShare(cmp.Or(r.config.AlertBytes, defaultAlertBytes))
+	}
+	return r.shares[tenant]
 }
 
 // groups returns the number of groups that this node evaluates.

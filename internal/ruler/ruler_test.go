@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/testing/suitestore"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
@@ -45,6 +47,8 @@ type world struct {
 	lost, deleted atomic.Bool
 	// full makes writes fail.
 	full atomic.Bool
+	// limits are those of the tenant. Nil means the defaults.
+	limits atomic.Pointer[limits.Limits]
 	// handlers has what answers the calls to each node.
 	handlers sync.Map
 	// query evaluates expressions. Nil finds one series for each.
@@ -211,6 +215,9 @@ func (w *world) newRuler(t *testing.T, self quorate.NodeID, m Metadata) *Ruler {
 				return found(at, "a"), nil
 			}
 			return w.query(expression, at)
+		},
+		Limits: func(context.Context, string) (*limits.Limits, error) {
+			return cmp.Or(w.limits.Load(), new(limits.Defaults())), nil
 		},
 		Samples: func(of quorate.TenantID) storage.Queryable { return promql.ForTenant(w, of) },
 	})

@@ -172,6 +172,9 @@ func (g ruleGroup) checkLimit() error {
 
 // text checks a group, and returns it as YAML that needs no other part of its document.
 func (g ruleGroup) text() (string, error) {
+	if err := g.checkTemplateSizes(); err != nil {
+		return "", err
+	}
 	if _, err := g.check(); err != nil {
 		return "", err
 	}

@@ -1,6 +1,7 @@
 package ruledir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,9 +22,12 @@ func (d Directory) Check(ctx context.Context, permit ruler.Permit) error {
 	}
 	p := newPlan(all, tenants, nil)
 	var stored clusterstate.RuleTally
+	groups := make(map[string]int) // by tenant
 	for _, c := range p.changes() {
 		for _, g := range c.groups {
-			err := errors.Join(permit.Group(ctx, c.tenant.name, g), stored.Add(c.tenant.name, c.namespace, g))
+			groups[c.tenant.name]++
+			tooMany := cmp.Or(permit.Count(ctx, c.tenant.name, groups[c.tenant.name]), stored.Add(c.tenant.name, c.namespace, g))
+			err := errors.Join(permit.Group(ctx, c.tenant.name, g), tooMany)
 			if name := ruler.FileOf(g); err != nil && p.faults[name] == nil {
 				p.faults[name] = fmt.Errorf("namespace %.300q: %w", c.namespace, err)
 			}

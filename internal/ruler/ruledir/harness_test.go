@@ -16,6 +16,8 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/ruler"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -28,6 +30,8 @@ type cluster struct {
 	client *metasvc.Client
 	nodes  []*node
 	leader *node
+	// limits are those of each tenant.
+	limits limits.Limits
 }
 
 // node is a Loader with its port.
@@ -90,11 +94,14 @@ func (n *node) restart() {
 	n.loader, err = New(Config{
 		Directory: n.dir, Metadata: n.client, Tenants: n, Self: n.id, Peers: n, Leads: func() bool { return n.leader == n },
 		Now: time.Now, Logger: slog.New(slog.DiscardHandler),
-		Permit: func(_ context.Context, _, expression string) error {
-			if expression == "forbidden" {
-				return errors.New("it is not enabled")
-			}
-			return nil
+		Permit: ruler.Permit{
+			Expression: func(_ context.Context, _, expression string) error {
+				if expression == "forbidden" {
+					return errors.New("it is not enabled")
+				}
+				return nil
+			},
+			Limits: func(context.Context, string) (*limits.Limits, error) { return &n.limits, nil },
 		},
 	})
 	n.must(err)

@@ -209,7 +209,15 @@ func (l *Loader) prepare(ctx context.Context, c *change) error {
 }
 
 func (l *Loader) store(ctx context.Context, c *change) error {
-	if _, err := l.config.Metadata.SetRules(ctx, metasvc.SetRules{Tenant: c.tenant.id, Namespace: c.namespace, Groups: c.groups, Removed: c.removed}); err != nil {
+	t, m, err := l.config.Metadata.TenantByID(ctx, c.tenant.id)
+	if err != nil {
+		return err
+	}
+	command := metasvc.SetRules{Tenant: c.tenant.id, Namespace: c.namespace, Groups: c.groups, Removed: c.removed}
+	if err := l.config.Permit.Growth(ctx, t.Name, m.RuleGroups(), command); err != nil {
+		return err
+	}
+	if _, err := l.config.Metadata.SetRules(ctx, command); err != nil {
 		return err
 	}
 	l.config.Logger.Info("rule files applied", "files", slices.Sorted(maps.Keys(c.files)), "namespace", c.namespace, "changed_groups", len(c.groups), "removed_groups", len(c.removed))

@@ -229,6 +229,18 @@ func TestDirectoriesNameTenants(t *testing.T) {
 	})
 }
 
+func TestFilesObeyTheTenantsLimitOfGroups(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.limits.MaxRuleGroups = 2
+		n.write("a.yml", rules("g=1"))
+		n.write("b.yml", rules("g=1", "h=1"))
+		n.expect("a.yml:g=1", "b.yml: ruler_max_rule_groups_per_tenant")
+		if err := n.dir.Check(t.Context(), n.loader.config.Permit); err == nil || !strings.Contains(err.Error(), "would have 3 rule groups") {
+			t.Errorf("the check says %v", err)
+		}
+	})
+}
+
 func TestAFileOverALimitIsRetriedRarely(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
 		var groups []string

@@ -68,6 +68,10 @@ type Limits struct {
 	StartTimestamps bool
 	// HasDeltas is no option, but the fact that the tenant has stored deltas.
 	HasDeltas bool
+
+	// Limits for rule groups.
+	MinRuleInterval                 model.Duration
+	MaxRulesPerGroup, MaxRuleGroups int
 }
 
 // Pairs says how Prometheus servers that scrape the same targets are recognized.
@@ -88,10 +92,20 @@ type Pairs struct {
 const MinFailover = model.Duration(10 * time.Second)
 
 // Defaults are the values of a tenant without overrides. The labels of pairs, their number
-// and their failover are Mimir's.
+// and their failover are Mimir's. Its 20 rules and 70 groups are less than usual rule sets have.
 func Defaults() Limits {
-	return Limits{Pairs: Pairs{Enabled: true, ClusterLabel: "cluster", ReplicaLabel: "__replica__", Max: 100, Failover: model.Duration(30 * time.Second)}}
+	return Limits{
+		Pairs:           Pairs{Enabled: true, ClusterLabel: "cluster", ReplicaLabel: "__replica__", Max: 100, Failover: model.Duration(30 * time.Second)},
+		MinRuleInterval: model.Duration(time.Second), MaxRulesPerGroup: 2000, MaxRuleGroups: 1000,
+	}
 }
+
+// The names of the limits for rule groups.
+const (
+	MinRuleIntervalLimit  = "ruler_min_rule_evaluation_interval"
+	MaxRulesPerGroupLimit = "ruler_max_rules_per_rule_group"
+	MaxRuleGroupsLimit    = "ruler_max_rule_groups_per_tenant"
+)
 
 // Retention is the name of the option for a tenant's retention. The metadata have a field
 // for it, so it is never stored as an override.
@@ -150,6 +164,9 @@ var all = []limit{
 	{BlockedLimit, "Up to 256 [queries or patterns](#block-a-query) that are rejected (400).", func(l *Limits) any { return &l.Blocked }, false, 0},
 	{FunctionsLimit, "The [experimental PromQL functions](queries.md#experimental-functions) that queries and rules may use: `all`, `none`, or names such as `info,limitk`. Replaces the setting `query.experimental_functions`.", func(l *Limits) any { return &l.Functions }, false, 0},
 	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use start timestamps, so that a new counter's first increment counts. A tenant's first delta turns this on for good. A query over several tenants uses them if one of the tenants does.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
+	{MinRuleIntervalLimit, "The shortest `interval` of a [rule group](rules.md#limits); 1 s by default (400 below). The default interval of a minute is always allowed.", func(l *Limits) any { return &l.MinRuleInterval }, false, 0},
+	{MaxRulesPerGroupLimit, "Rules of a group; 2,000 by default (400 above).", func(l *Limits) any { return &l.MaxRulesPerGroup }, false, 0},
+	{MaxRuleGroupsLimit, "Rule groups of the tenant; 1,000 by default, and at most. Further ones are rejected (400).", func(l *Limits) any { return &l.MaxRuleGroups }, false, 0},
 }
 
 func find(name string) *limit {

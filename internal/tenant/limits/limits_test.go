@@ -120,7 +120,7 @@ func TestEveryFieldHasALimit(t *testing.T) {
 }
 
 func TestOverridesOfMimirWithoutEffect(t *testing.T) {
-	for name, want := range map[string]bool{"ruler_max_rules_per_rule_group": true, "compactor_tenant_shard_size": true, Retention: false, "ingestion_rate": false, "nonsense": false} {
+	for name, want := range map[string]bool{"ruler_max_rules_per_rule_group_by_namespace": true, MaxRulesPerGroupLimit: false, "compactor_tenant_shard_size": true, Retention: false, "ingestion_rate": false, "nonsense": false} {
 		if HasNoEffect(name) != want {
 			t.Errorf("%s has no effect: %t", name, !want)
 		}
