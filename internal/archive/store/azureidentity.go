@@ -18,7 +18,6 @@ var azureRuler = regexp.MustCompile(`-{20,}`)
 // azureIdentity provides the tokens for a container without a key. The SDK caches and renews them.
 type azureIdentity struct {
 	resolver[azcore.AccessToken]
-	name       string
 	credential azcore.TokenCredential
 }
 
@@ -43,11 +42,11 @@ func newAzureIdentity(c azure.Config, options azcore.ClientOptions) (_ *azureIde
 
 // GetToken implements azcore.TokenCredential.
 func (i *azureIdentity) GetToken(ctx context.Context, options policy.TokenRequestOptions) (azcore.AccessToken, error) {
-	return i.get(ctx, source[azcore.AccessToken]{i.name, func(ctx context.Context) (azcore.AccessToken, error) {
+	return i.get(ctx, i.wait, func(ctx context.Context) (azcore.AccessToken, error) {
 		token, err := i.credential.GetToken(ctx, options)
 		if err != nil {
 			err = errors.New(azureRuler.ReplaceAllString(err.Error(), ""))
 		}
 		return token, err
-	}})
+	})
 }

@@ -2,9 +2,7 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 )
@@ -19,47 +17,48 @@ const (
 	credentialsReuse = 2 * time.Second
 )
 
-// errNotConfigured is returned by a source that is not in use. Messages leave that source out.
-var errNotConfigured = errors.New("not configured")
-
-// source is one way to get credentials, such as a cloud role.
-type source[T any] struct {
-	name  string // for operators
-	fetch func(context.Context) (T, error)
-}
-
 // resolver runs one lookup of credentials at a time, and shares its result. The libraries would let
 // requests queue behind a lock, whatever their contexts say, and then repeat the lookup for each.
 type resolver[T any] struct {
 	wait time.Duration // credentialsWait, except in tests
 
 	mu   sync.Mutex
+	name string // of the source, such as a cloud role; for operators
 	last *lookup[T]
 }
 
-// lookup is one pass through the sources. The resolver's mutex guards the fields below done.
+// lookup is one attempt to get credentials. The resolver's mutex guards the fields below done.
 type lookup[T any] struct {
 	began time.Time
 	done  chan struct{}
 
-	source   string   // the one that is asked, or was asked last
-	failures []string // one for each source that has failed
-	value    T
-	found    bool
-	ended    time.Time
+	value T
+	err   error // a *credentialsError
+	ended time.Time
 }
 
-// credentialsError says which sources have failed. It wraps none of their errors: a missing token
+// credentialsError says which source has failed. It does not wrap the source's error: a missing token
 // file must not look like a missing object.
-type credentialsError struct{ failures string }
+type credentialsError struct{ failure string }
+
+func noCredentials(source string, err error) *credentialsError {
+	return &credentialsError{fmt.Sprintf("%s: %.2000s", source, err)} // it may quote a whole response
+}
 
 // Error implements error.
-func (e *credentialsError) Error() string { return "no credentials from " + e.failures }
+func (e *credentialsError) Error() string { return "no credentials from " + e.failure }
 
-// get returns the credentials of the first source that has some.
-func (r *resolver[T]) get(ctx context.Context, sources ...source[T]) (none T, _ error) {
-	l := r.start(ctx, sources)
-	timer := time.NewTimer(r.wait - time.Since(l.began))
+// rename is for a lookup that finds out which source it asks.
+func (r *resolver[T]) rename(name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.name = name
+}
+
+// get returns the result of a lookup, or an error when that has run for the time wait.
+func (r *resolver[T]) get(ctx context.Context, wait time.Duration, fetch func(context.Context) (T, error)) (none T, _ error) {
+	l := r.start(ctx, fetch)
+	timer := time.NewTimer(wait - time.Since(l.began))
 	defer timer.Stop()
 	select {
 	case <-l.done:
@@ -69,45 +68,33 @@ func (r *resolver[T]) get(ctx context.Context, sources ...source[T]) (none T, _ 
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case l.found:
-		return l.value, nil
-	case l.ended.IsZero():
-		return none, &credentialsError{failures: fmt.Sprintf("%s: timeout after %v", l.source, r.wait)}
+	if l.ended.IsZero() {
+		return none, noCredentials(r.name, fmt.Errorf("timeout after %v", wait))
 	}
-	return none, &credentialsError{failures: strings.Join(l.failures, "; nor from ")}
+	return l.value, l.err
 }
 
 // start begins a lookup, unless one is running or has just ended. The lookup outlives the request
-// that began it. Nobody waits for its goroutine, since minio-go's providers cannot be interrupted.
-func (r *resolver[T]) start(ctx context.Context, sources []source[T]) *lookup[T] {
+// that began it. Nobody waits for its goroutine, which credentialsTimeout ends.
+func (r *resolver[T]) start(ctx context.Context, fetch func(context.Context) (T, error)) *lookup[T] {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.last == nil || !r.last.ended.IsZero() && time.Since(r.last.ended) >= credentialsReuse {
-		r.last = &lookup[T]{began: time.Now(), done: make(chan struct{}), source: sources[0].name}
-		go r.run(context.WithoutCancel(ctx), r.last, sources)
+		r.last = &lookup[T]{began: time.Now(), done: make(chan struct{})}
+		go r.run(context.WithoutCancel(ctx), r.last, fetch)
 	}
 	return r.last
 }
 
-func (r *resolver[T]) run(ctx context.Context, l *lookup[T], sources []source[T]) {
+func (r *resolver[T]) run(ctx context.Context, l *lookup[T], fetch func(context.Context) (T, error)) {
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
+	value, err := fetch(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, s := range sources {
-		l.source = s.name
-		r.mu.Unlock()
-		value, err := s.fetch(ctx)
-		r.mu.Lock()
-		if err == nil {
-			l.value, l.found = value, true
-			break
-		}
-		if !errors.Is(err, errNotConfigured) {
-			l.failures = append(l.failures, fmt.Sprintf("%s: %.2000s", s.name, err)) // it may quote a whole response
-		}
+	if err != nil {
+		l.err = noCredentials(r.name, err)
 	}
-	l.ended = time.Now()
+	l.value, l.ended = value, time.Now()
 	close(l.done)
 }

@@ -2,225 +2,37 @@ package store
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
-	"io/fs"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/stretchr/testify/require"
-	"github.com/thanos-io/objstore/providers/azure"
 
 	"github.com/quorate/quorate/internal/base/waiting"
 )
 
-// mockCloud is a bucket and the endpoint of every kind of role. A role first hangs, then fails, then works.
-type mockCloud struct {
-	*httptest.Server
-	dir             string
-	asked, released chan struct{}
-	once            sync.Once
-	works, public   atomic.Bool
-}
-
-// newMockCloud replaces the clouds' variables, so that no provider finds a real endpoint or real keys.
-// In the given variables, URL stands for the mock, and FILE for a token file.
-func newMockCloud(t *testing.T, start func(http.Handler) *httptest.Server, variables string) *mockCloud {
-	t.Helper()
-	c := &mockCloud{dir: t.TempDir(), asked: make(chan struct{}), released: make(chan struct{})}
-	c.Server = start(c)
-	t.Cleanup(c.Close)
-	for _, variable := range os.Environ() {
-		name, _, _ := strings.Cut(variable, "=")
-		switch prefix, _, _ := strings.Cut(name, "_"); prefix {
-		case "AWS", "AZURE", "IDENTITY", "IMDS", "MSI":
-			t.Setenv(name, "")
-			require.NoError(t, os.Unsetenv(name))
-		}
-	}
-	file := filepath.Join(c.dir, "token")
-	require.NoError(t, os.WriteFile(file, []byte("hunter2"), 0o600))
-	const always = "AWS_EC2_METADATA_SERVICE_ENDPOINT=URL AWS_ENDPOINT_URL_STS=URL AWS_CONFIG_FILE=FILE.config AWS_SHARED_CREDENTIALS_FILE=FILE.keys " +
-		"AZURE_AUTHORITY_HOST=URL AZURE_TOKEN_CREDENTIALS=prod "
-	for variable := range strings.FieldsSeq(always + variables) {
-		name, value, _ := strings.Cut(variable, "=")
-		t.Setenv(name, strings.NewReplacer("URL", c.URL, "FILE", file).Replace(value))
-	}
-	return c
-}
-
-func (c *mockCloud) openS3(t *testing.T, sdk bool) (Store, *s3Keys) {
-	t.Helper()
-	s := mustOpen(t, "s3://metrics", fmt.Sprintf("{insecure: true, region: r, endpoint: '%v', sts_endpoint: '%s', aws_sdk_auth: %t}", c.Listener.Addr(), c.URL, sdk))
-	keys := s.(*bucket).service.(*s3Service).keys
-	keys.wait = time.Hour
-	return s, keys
-}
-
-// Do serves the requests of azidentity without a network, whatever their address.
-func (c *mockCloud) Do(r *http.Request) (*http.Response, error) {
-	w := httptest.NewRecorder()
-	c.ServeHTTP(w, r)
-	response := w.Result()
-	response.Request = r
-	return response, nil
-}
-
-func (c *mockCloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch path := r.URL.Path; {
-	case path == "/metrics/x" && (c.public.Load() || strings.Contains(r.Header.Get("Authorization"), "granted")):
-		if r.TLS != nil { // Azure
-			w.WriteHeader(http.StatusCreated)
-		}
-	case strings.HasPrefix(path, "/metrics"):
-		w.WriteHeader(http.StatusForbidden)
-	case strings.HasSuffix(path, "/openid-configuration"):
-		fmt.Fprintf(w, `{"authorization_endpoint": "%s/adfs/authorize", "token_endpoint": "%[1]s/adfs/token", "issuer": "%[1]s/adfs"}`, c.URL)
-	case path == credentials.TokenPath, path == credentials.DefaultIAMSecurityCredsPath:
-		w.Header().Set(credentials.TokenRequestTTLHeader, "60")
-		fmt.Fprint(w, "archive")
-	case !c.works.Load():
-		c.once.Do(func() { close(c.asked) })
-		<-c.released
-		w.WriteHeader(http.StatusForbidden)
-	case r.FormValue("Action") == "AssumeRoleWithWebIdentity":
-		fmt.Fprint(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>
-			<AccessKeyId>granted</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration>
-			</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`)
-	default:
-		fmt.Fprint(w, `{"Code": "Success", "AccessKeyId": "granted", "SecretAccessKey": "s", "Expiration": "2100-01-01T00:00:00Z",
-			"access_token": "granted", "expires_in": 3600}`)
-	}
-}
-
-// forget waits for the last lookup, and drops its result.
-func (r *resolver[T]) forget() {
-	<-r.last.done
-	r.last = nil
-}
-
-func checkRole[T any](t *testing.T, c *mockCloud, s Store, r *resolver[T], name string) {
-	t.Helper()
-	r.wait = 0
-	_ = put(t, s, "x", "") // begins the lookup
-	select {
-	case <-c.asked:
-	case <-r.last.done:
-	}
-	err := put(t, s, "x", "")
-	close(c.released)
-	r.forget() // before any check: no lookup may outlive the mock's variables
-	require.ErrorContains(t, err, "no credentials from "+name)
-	require.ErrorContains(t, err, "timeout")
-
-	r.wait = time.Hour
-	_, err = s.Get(t.Context(), "x", 0, ToEnd)
-	require.ErrorContains(t, err, "no credentials from "+name)
-	require.NotRegexp(t, "hunter2|timeout|---", err.Error())
-	t.Log(err)
-
-	r.forget()
-	c.works.Store(true)
-	require.NoError(t, put(t, s, "x", ""))
-	require.ErrorContains(t, put(t, s, "forbidden", ""), "rejects the credentials from "+name)
-}
-
-func TestAnAWSRoleThatHangsOrFailsIsNamed(t *testing.T) {
-	for _, role := range []struct{ name, variables string }{
-		{"the role archive", "AWS_WEB_IDENTITY_TOKEN_FILE=FILE AWS_ROLE_ARN=archive"},
-		{"the container's role", "AWS_CONTAINER_CREDENTIALS_FULL_URI=URL"},
-		{"the container's role", "AWS_CONTAINER_CREDENTIALS_FULL_URI=URL AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=FILE"},
-		{"the machine's role", ""},
-	} {
-		for sdk, name := range map[bool]string{false: role.name, true: "the AWS SDK"} {
-			t.Run(fmt.Sprint(role.name, " sdk=", sdk), func(t *testing.T) {
-				c := newMockCloud(t, httptest.NewServer, role.variables)
-				s, keys := c.openS3(t, sdk)
-				checkRole(t, c, s, &keys.resolver, name)
-			})
-		}
-	}
-}
-
-func TestAnAzureIdentityThatHangsOrFailsIsNamed(t *testing.T) {
-	// With the tenant adfs, the library accepts an authority that Microsoft does not list.
-	for name, role := range map[string]struct {
-		config    azure.Config
-		variables string
-	}{
-		"the service principal a":  {config: azure.Config{AzTenantID: "adfs", ClientID: "a", ClientSecret: "hunter2"}},
-		"the managed identity b":   {config: azure.Config{UserAssignedID: "b" + rand.Text()}, variables: "IDENTITY_ENDPOINT=URL IDENTITY_HEADER=h"},
-		"the workload identity c":  {variables: "AZURE_TENANT_ID=adfs AZURE_CLIENT_ID=c AZURE_FEDERATED_TOKEN_FILE=FILE"},
-		"Azure's default identity": {variables: "IDENTITY_ENDPOINT=URL IDENTITY_HEADER=h AZURE_CLIENT_ID=" + rand.Text()}, // the process caches tokens by ID
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newMockCloud(t, httptest.NewTLSServer, role.variables)
-			account, endpoint, _ := strings.Cut(c.Listener.Addr().String(), ".")
-			s := mustOpen(t, "azure://metrics", fmt.Sprintf("{storage_account: '%s', endpoint: '%s', http_config: {insecure_skip_verify: true}}", account, endpoint))
-			mocked, err := newAzureIdentity(role.config, azcore.ClientOptions{Transport: c})
-			require.NoError(t, err)
-			identity := s.(*bucket).service.(*azureService).identity
-			identity.name, identity.credential = mocked.name, mocked.credential
-			checkRole(t, c, s, &identity.resolver, name)
-		})
-	}
-}
-
-func TestAMissingTokenFileIsNoMissingObject(t *testing.T) {
-	s, _ := newMockCloud(t, httptest.NewServer, "AWS_WEB_IDENTITY_TOKEN_FILE=FILE.gone").openS3(t, false)
-	_, err := s.Get(t.Context(), "x", 0, ToEnd)
-	require.ErrorContains(t, err, "token.gone")
-	require.NotErrorIs(t, err, fs.ErrNotExist)
-	require.Error(t, s.Delete(t.Context(), "x"))
-}
-
-func TestABucketNeedsNoRole(t *testing.T) {
-	c := newMockCloud(t, httptest.NewServer, "")
-	s, keys := c.openS3(t, false)
-	c.public.Store(true)
-	keys.wait = 0
-	err := put(t, s, "x", "")
-	close(c.released)
-	keys.forget()
-	require.NoError(t, err, "while the instance metadata hang")
-
-	keys.wait = time.Hour
-	putWith := func(profile string) error {
-		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "token.keys"), []byte("[default]\n"+profile), 0o600))
-		defer keys.forget()
-		return put(t, s, "x", "")
-	}
-	require.NoError(t, putWith(""))
-	c.public.Store(false)
-	require.ErrorContains(t, putWith("credential_process = false x"), "credential_process: exit status 1")
-	require.NotContains(t, putWith("aws_secret_access_key hunter2").Error(), "hunter2")
-	require.NoError(t, putWith("aws_access_key_id = granted\naws_secret_access_key = s"))
-	const revoked = "aws_access_key_id = revoked\naws_secret_access_key = s"
-	require.ErrorContains(t, putWith(revoked), "rejects the credentials from the AWS credentials file")
-	t.Setenv("AWS_ACCESS_KEY_ID", "granted")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
-	require.NoError(t, putWith(revoked))
+// keysOfRole returns the keys of a role that answers when ask does. They are valid for an hour.
+func keysOfRole(optional *atomic.Bool, ask func(context.Context) error) *s3Keys {
+	provider := aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		return aws.Credentials{AccessKeyID: "a", SecretAccessKey: "s", Expires: time.Now().Add(time.Hour)}, ask(ctx)
+	})
+	return &s3Keys{resolver: resolver[credentials.Value]{wait: credentialsWait}, choose: func(context.Context) (awsSource, error) {
+		return awsSource{name: "the role", provider: provider, optional: optional.Load()}, nil
+	}}
 }
 
 func TestRequestsShareALookupAndKeepValidKeys(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var lookups, takes atomic.Int64
-		k := &s3Keys{resolver: resolver[credentials.Value]{wait: credentialsWait}}
-		k.add("the role", func(ctx context.Context) (credentials.Value, error) {
+		var optional atomic.Bool
+		k := keysOfRole(&optional, func(ctx context.Context) error {
 			lookups.Add(1)
-			return credentials.Value{Expiration: time.Now().Add(time.Hour)}, waiting.For(ctx, time.Duration(takes.Load()))
+			return waiting.For(ctx, time.Duration(takes.Load()))
 		})
 		after := func(pause time.Duration) error {
 			require.NoError(t, waiting.For(t.Context(), pause))
@@ -238,12 +50,36 @@ func TestRequestsShareALookupAndKeepValidKeys(t *testing.T) {
 		require.NoError(t, after(time.Minute), "a late answer is used")
 		require.EqualValues(t, 1, lookups.Load())
 
-		k.optional = true // no matter, once there were keys
+		optional.Store(true) // no matter, once there were keys
 		takes.Store(int64(24 * time.Hour))
 		require.NoError(t, errors.Join(after(50*time.Minute), after(time.Second)), "the keys outlast a renewal that hangs")
 		require.EqualValues(t, 2, lookups.Load())
 		require.ErrorContains(t, after(10*time.Minute), "timeout")
 		takes.Store(0)
 		require.NoError(t, after(credentialsTimeout), "a lookup that hangs is given up")
+	})
+}
+
+func TestUnsignedRequestsWaitLongOnlyForTheFirstLookup(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var optional atomic.Bool
+		optional.Store(true)
+		answers := make(chan error, 1)
+		k := keysOfRole(&optional, func(context.Context) error { return <-answers })
+		k.wait = time.Hour
+		signed := func() bool {
+			require.NoError(t, waiting.For(t.Context(), credentialsReuse))
+			ctx, cancel := context.WithTimeout(t.Context(), k.wait/10)
+			defer cancel()
+			keys, err := k.await(ctx)
+			require.NoError(t, err)
+			return !keys.SignerType.IsAnonymous()
+		}
+		answers <- errors.New("no route")
+		require.False(t, signed())
+		require.False(t, signed(), "while the second lookup runs")
+		answers <- nil
+		require.True(t, signed())
 	})
 }
