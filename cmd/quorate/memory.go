@@ -15,16 +15,31 @@ import (
 )
 
 // limitMemory sets Go's memory limit: to the setting, or else to nine tenths of the memory
-// of the machine or the container, unless GOMEMLIMIT is set. Near the limit the garbage
-// collector runs more often, and queries that need more are refused. Without a limit, the
-// kernel would kill the process although a garbage collection would have sufficed.
+// of the machine or the container, whichever is smaller, unless GOMEMLIMIT is set. Near the
+// limit the garbage collector runs more often, and queries that need more are refused. Without
+// a limit, the kernel would kill the process although a garbage collection would have sufficed.
 func limitMemory(setting config.Bytes) {
 	if setting > 0 {
 		debug.SetMemoryLimit(int64(setting))
 		return
 	}
-	available := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)
+	available := smallerLimit(memlimit.FromCgroup, memlimit.FromSystem)
 	_, _ = memlimit.Set(memlimit.WithProvider(available), memlimit.WithRatio(memory.MachinePart)) // serve warns if there is no limit
+}
+
+// smallerLimit returns the smaller of two limits, or the one that is known. A container may have a limit
+// above the memory of its machine.
+func smallerLimit(container, machine memlimit.Provider) memlimit.Provider {
+	return func() (uint64, error) {
+		limit, err := container()
+		if err != nil {
+			return machine()
+		}
+		if total, err := machine(); err == nil {
+			limit = min(limit, total)
+		}
+		return limit, nil
+	}
 }
 
 // paceCollector keeps GOGC at memory.GCPercent, until ctx ends or stop is called.

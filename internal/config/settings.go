@@ -55,7 +55,7 @@ func settings(c *Config) []setting {
 			textValue{&c.NodeName, "name", "1 to 63 letters, digits, `-`, `_` and `.`, a letter or digit first", checkNodeName}},
 		{"data_dir", "The directory for all data; the first start creates it.",
 			textValue{&c.DataDir, "path", "not empty", checkNotEmpty}},
-		{"memory_bytes", "The [memory limit](sizing.md#memory) of the process. 0 means GOMEMLIMIT, or else 90 % of the machine or container.",
+		{"memory_bytes", "The [memory limit](sizing.md#memory) of the process. 0 means GOMEMLIMIT, or else 90 % of the machine or container, whichever is smaller.",
 			bytesValue{&c.MemoryBytes, 0, 64 * 1024 * GiB}},
 		{"alerting", "The Alertmanagers, [as in Prometheus](rules.md#notifications).",
 			sectionValue{textValue{&c.Alerting, "section", "`alertmanagers` and `alert_relabel_configs`", checkAlerting}}},
