@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { linkOf, rangeText, type Running, sentence } from './queries';
+import { linkOf, rangeText, type Running, senderText, sentence } from './queries';
 
 const query = (seconds: number, more: Partial<Running> = {}): Running => ({
   id: 'a1', node: 'b', tenant: 'acme', query: 'up', start: '2026-12-23T04:00:00Z', end: '2026-12-23T05:00:00Z', step: 15, since: '2026-12-23T05:00:20Z', seconds, ...more,
@@ -10,6 +10,12 @@ test('the first sentence says whether a query takes long', () => {
   assert.equal(sentence([]), 'No query takes long');
   assert.equal(sentence([query(3), query(74)]), 'One query has run for 74 s');
   assert.equal(sentence([query(12), query(74)]), '2 queries take long, one for 74 s');
+});
+
+test('a sender has its client, token and address', () => {
+  assert.equal(senderText(query(1, { from: 'curl', who: 'token report', address: '10.0.0.7:51744' })), 'curl, token report, 10.0.0.7:51744');
+  assert.equal(senderText(query(1, { who: 'nobody', address: '10.0.0.7:51744' })), '10.0.0.7:51744');
+  assert.equal(senderText(query(1, { from: 'rules' })), 'rules');
 });
 
 test('a range and its step are short', () => {

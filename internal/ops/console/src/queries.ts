@@ -17,12 +17,17 @@ export interface Running {
   samples?: number;
   /** from is who asks, as far as the request says so. */
   from?: string;
+  /** who is the token or user, or "nobody". A rule has neither who nor address. */
+  who?: string;
+  address?: string;
 }
 
 export interface Ended {
   query: string;
   tenant: string;
   from?: string;
+  who?: string;
+  address?: string;
   runs: number;
   seconds: number;
   longest: number;
@@ -47,6 +52,11 @@ export function sentence(running: Running[]): string {
   if (!slow.length) return 'No query takes long';
   const longest = span(Math.max(...slow.map(q => q.seconds)) * SECOND);
   return slow.length === 1 ? `One query has run for ${longest}` : `${slow.length} queries take long, one for ${longest}`;
+}
+
+/** senderText says who asks: curl, token report, 10.0.0.7:51744. */
+export function senderText(q: Ended | Running): string {
+  return [q.from, q.who !== 'nobody' && q.who, q.address].filter(Boolean).join(', ');
 }
 
 /** rangeOf returns the time that a query is about, in ms. */

@@ -7,7 +7,7 @@ import { useLive } from '../live';
 import { Copy } from '../parts/controls';
 import { Age, Blank, Failed, Notice, Opening } from '../parts/notice';
 import { type Column, Table } from '../parts/table';
-import { type Ended, linkOf, long, type Queries as Answer, rangeText, type Running, sentence } from '../queries';
+import { type Ended, linkOf, long, type Queries as Answer, rangeText, type Running, senderText, sentence } from '../queries';
 import { mayChange, sender } from '../tenant';
 
 export function Queries() {
@@ -41,7 +41,8 @@ function ofTenant<T extends Ended | Running>(): Column<T>[] {
 }
 
 function Text({ of }: { of: Ended | Running }) {
-  return <><code class="words query">{of.query}</code>{of.from && <span class="quiet small words">{of.from}</span>}</>;
+  const from = senderText(of);
+  return <><code class="words query">{of.query}</code>{from && <span class="quiet small words">{from}</span>}</>;
 }
 
 /** briefly returns the beginning of a query, for those who only hear what a button is for. */
