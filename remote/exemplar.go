@@ -11,6 +11,9 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
+// maxExemplarBytes is the length up to which the labels of an exemplar are read and copied.
+const maxExemplarBytes = 16 << 10
+
 // exemplarRow is an exemplar without its labels.
 type exemplarRow struct {
 	timestamp int64
@@ -20,6 +23,9 @@ type exemplarRow struct {
 // addExemplar adds an exemplar, or refuses it because of its labels. They may be in any
 // order and may be missing; OpenMetrics limits them to 128 characters.
 func (q *request) addExemplar(m span, e exemplarRow, pairs []labelPair, refusedRows *int) error {
+	if tooMany(pairs) || bytesOf(pairs) > maxExemplarBytes {
+		return q.refuseExemplar(m, refusedRows, fmt.Sprintf("labels are far over the limit of %d characters", exemplar.ExemplarMaxLabelSetLength))
+	}
 	sortPairs(pairs)
 	start, characters := len(q.arena), 0
 	for i, p := range pairs {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -130,23 +131,59 @@ func appendUsualLabels(dst []byte, pairs []labelPair, limits LabelLimits) (_ []b
 	return dst, utf8.Valid(dst[unchecked:])
 }
 
+// labelPairs appends the labels of the series at m, with the request's extra labels.
 func (q *request) labelPairs(pairs []labelPair, m span) ([]labelPair, error) {
+	pairs, err := q.sentPairs(pairs, m)
+	switch {
+	case err != nil:
+		return pairs, err
+	case tooMany(pairs):
+		return pairs, writepath.ErrManyLabels
+	case q.repeatsTooMuch(pairs):
+		return pairs, errRepeatedSymbols
+	}
+	return q.extra.setIn(pairs), nil
+}
+
+// sentPairs appends the labels of the series at m as they were sent.
+func (q *request) sentPairs(pairs []labelPair, m span) ([]labelPair, error) {
 	if q.source != nil {
 		const usualBytes = 512
-		return q.extra.setIn(appendPairs(pairs, q.source.AppendLabels(make([]byte, 0, usualBytes), int(m.start)-1))), nil
+		return appendPairs(pairs, q.source.AppendLabels(make([]byte, 0, usualBytes), int(m.start)-1)), nil
 	}
 	if q.version == version2 {
 		pairs, rule, ok := q.pairsV2(pairs, q.message(m))
 		if !ok || rule != "" { // the parser refuses such series before anyone can ask
 			return pairs, fmt.Errorf("invalid labels %s", rule)
 		}
-		return q.extra.setIn(pairs), nil
+		return pairs, nil
 	}
 	pairs, ok := pairsV1(pairs, q.message(m))
 	if !ok {
 		return pairs, errMalformedLabels
 	}
-	return q.extra.setIn(pairs), nil
+	return pairs, nil
+}
+
+// tooMany reports whether a parser must collect no more labels, and reject those that it has.
+func tooMany(pairs []labelPair) bool { return len(pairs) > writepath.MaxLabels }
+
+// maxRepeatedBytes is by how much the labels of a series may be longer than the whole body, if they are relabelled.
+const maxRepeatedBytes = 2 << 20
+
+// repeatsTooMuch reports whether labels are too long for relabelling, which copies them before they are
+// validated. In RW 2.0, a ref of one byte stands for a symbol of any length.
+func (q *request) repeatsTooMuch(pairs []labelPair) bool {
+	isCopied := q.options != nil && len(q.options.Relabel) > 0
+	return isCopied && q.source == nil && bytesOf(pairs) > len(q.body)+maxRepeatedBytes
+}
+
+// bytesOf returns the length of all names and values.
+func bytesOf(pairs []labelPair) (n int) {
+	for _, p := range pairs {
+		n += len(p.name) + len(p.value)
+	}
+	return n
 }
 
 // sortPairs sorts labels by name.
@@ -301,4 +338,5 @@ var (
 	errNoName          = errors.New("label __name__ is missing or empty")
 	errRelabelled      = errors.New("the tenant's relabelling drops it")
 	errMalformedLabels = errors.New("invalid labels: malformed protobuf")
+	errRepeatedSymbols = fmt.Errorf("labels repeat symbols, and are over %d bytes longer than the body", maxRepeatedBytes)
 )

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -72,6 +76,61 @@ func TestEmptyMessagesDoNotMultiplyMemory(t *testing.T) {
 				require.Equal(t, http.StatusRequestEntityTooLarge, post(h, tc.contentType, packed).Code)
 			})
 			require.Less(t, grown, uint64(512<<20))
+		})
+	}
+}
+
+func TestLabelsAreCountedBeforeTheyAreCollected(t *testing.T) {
+	const n = 1 << 20
+	field := func(number protowire.Number, parts ...[]byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), bytes.Join(parts, nil))
+	}
+	repeated := func(unit string) []byte { return bytes.Repeat([]byte(unit), n) }
+	sample := field(v1SeriesSamples, []byte{2 << 3, 1})
+	named := field(v1SeriesLabels, field(v1LabelName, []byte(metricName)), field(v1LabelValue, []byte("m")))
+	// The symbols are "", __name__, m, a long one, and short ones from 4 on.
+	symbols, longValues := []byte{v2RequestSymbols<<3 | wireBytes, 0}, []byte(nil)
+	for _, text := range []string{metricName, "m", strings.Repeat("v", 8000)} {
+		symbols = append(symbols, field(v2RequestSymbols, []byte(text))...)
+	}
+	for i := range uint64(5000) {
+		symbols = append(symbols, field(v2RequestSymbols, fmt.Append(nil, "l", i))...)
+		longValues = append(binary.AppendUvarint(longValues, 4+i), 3)
+	}
+	v1 := func(parts ...[]byte) []byte { return field(v1RequestSeries, append(parts, sample)...) }
+	v2 := func(parts ...[]byte) []byte {
+		return slices.Concat(symbols, field(v2RequestSeries, append(parts, sample)...))
+	}
+	namedV2 := field(v2SeriesLabelsRefs, []byte{1, 2})
+	const many, ofExemplar = "the series has more than 10000 labels", "far over the limit of 128 characters"
+	for name, tc := range map[string]struct {
+		contentType string
+		body        []byte
+		says        string
+	}{
+		"1.0: empty labels":        {typeV1, v1(repeated("\x0a\x00")), many},
+		"1.0: short labels":        {typeV1, v1(repeated("\x0a\x04\x0a\x00\x12\x00")), many},
+		"1.0: exemplar":            {typeV1, v1(named, field(v1SeriesExemplars, repeated("\x0a\x00"))), ofExemplar},
+		"2.0: packed refs":         {typeV2, v2(field(v2SeriesLabelsRefs, repeated("\x00\x00"))), many},
+		"2.0: refs of three bytes": {typeV2, v2(field(v2SeriesLabelsRefs, repeated("\x80\x80\x00"))), many},
+		"2.0: single refs":         {typeV2, v2(repeated("\x08\x00")), many},
+		"2.0: exemplar":            {typeV2, v2(namedV2, field(v2SeriesExemplars, field(v2ExemplarLabelsRefs, repeated("\x00\x00")))), ofExemplar},
+		"2.0: long exemplar":       {typeV2, v2(namedV2, field(v2SeriesExemplars, field(v2ExemplarLabelsRefs, longValues))), ofExemplar},
+		"2.0: repeated symbols":    {typeV2, v2(namedV2, field(v2SeriesLabelsRefs, longValues)), "labels repeat symbols"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			packed := snappy.Encode(nil, tc.body)
+			h := newTestHandler(t, withOptions(t, "metric_relabel_configs", "[{action: labeldrop, regex: pod}]"), &recorder{})
+			var w *httptest.ResponseRecorder
+			grown := allocated(func() { w = post(h, tc.contentType, packed) })
+			require.Less(t, grown, uint64(len(tc.body)+24<<20))
+			if tc.says == ofExemplar {
+				require.Equal(t, http.StatusNoContent, w.Code)
+				require.Contains(t, fmt.Sprint(w.Header()), tc.says)
+				return
+			}
+			require.Equal(t, http.StatusBadRequest, w.Code)
+			require.Contains(t, w.Body.String(), tc.says)
 		})
 	}
 }

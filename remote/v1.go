@@ -205,10 +205,10 @@ func (r *labelRun) add(q *request, message []byte, start, end int) {
 }
 
 // pairsV1 appends the labels of a TimeSeries or Exemplar message. The repeated Label
-// field has number 1 in both.
+// field has number 1 in both. It stops when there are too many.
 func pairsV1(pairs []labelPair, message []byte) ([]labelPair, bool) {
 	pairs, message = shortPairsV1(pairs, message)
-	for len(message) > 0 {
+	for len(message) > 0 && !tooMany(pairs) {
 		if isShortSample(message) {
 			message = message[2+int(message[1]):]
 			continue
@@ -236,7 +236,7 @@ func pairsV1(pairs []labelPair, message []byte) ([]labelPair, bool) {
 // shortPairsV1 appends the next labels of a message while they have the usual form: a name and then a
 // value, in less than 128 bytes. It returns the rest of the message.
 func shortPairsV1(pairs []labelPair, b []byte) ([]labelPair, []byte) {
-	for len(b) >= 6 && b[0] == labelTag && b[1] < 0x80 && b[2] == v1LabelName<<3|wireBytes {
+	for len(b) >= 6 && b[0] == labelTag && b[1] < 0x80 && b[2] == v1LabelName<<3|wireBytes && !tooMany(pairs) {
 		end, value := 2+int(b[1]), 6+int(b[3])
 		if end > len(b) || value > end || b[value-2] != v1LabelValue<<3|wireBytes || value+int(b[value-1]) != end {
 			break

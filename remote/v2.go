@@ -254,7 +254,7 @@ func (q *request) endSeriesV2(s *seriesV2, m span, since rows, refusedRows int) 
 }
 
 // pairsV2 appends the labels that a TimeSeries or Exemplar message refers to.
-// labels_refs has number 1 in both. rule is the rule that the refs violate.
+// labels_refs has number 1 in both. rule is the rule that the refs violate. It stops when there are too many.
 func (q *request) pairsV2(pairs []labelPair, message []byte) (_ []labelPair, rule string, ok bool) {
 	odd := false
 	add := func(ref uint32) {
@@ -270,7 +270,7 @@ func (q *request) pairsV2(pairs []labelPair, message []byte) (_ []labelPair, rul
 			pairs[len(pairs)-1].value = q.symbols[ref].text
 		}
 	}
-	for len(message) > 0 {
+	for len(message) > 0 && !tooMany(pairs) {
 		f, num, n := nextField(message)
 		if n == 0 {
 			return pairs, "", false
@@ -285,7 +285,7 @@ func (q *request) pairsV2(pairs []labelPair, message []byte) (_ []labelPair, rul
 			if !odd {
 				pairs, b = q.shortPairsV2(pairs, b)
 			}
-			for len(b) > 0 {
+			for len(b) > 0 && !tooMany(pairs) {
 				var ref uint64
 				if ref, b, ok = varint(b); !ok {
 					return pairs, "", false
@@ -296,7 +296,7 @@ func (q *request) pairsV2(pairs []labelPair, message []byte) (_ []labelPair, rul
 			return pairs, "", false
 		}
 	}
-	if odd && rule == "" {
+	if odd && rule == "" && !tooMany(pairs) {
 		rule = "labels_refs has an odd number of elements: names and values must come in pairs"
 	}
 	return pairs, rule, true
@@ -308,7 +308,7 @@ func (q *request) shortPairsV2(pairs []labelPair, refs []byte) ([]labelPair, []b
 	for {
 		name, rest := shortRef(refs)
 		value, rest := shortRef(rest)
-		if max(name, value) >= len(q.symbols) {
+		if max(name, value) >= len(q.symbols) || tooMany(pairs) {
 			return pairs, refs
 		}
 		pairs, refs = append(pairs, labelPair{q.symbols[name].text, q.symbols[value].text}), rest

@@ -2,7 +2,6 @@ package intake
 
 import (
 	"bytes"
-	"fmt"
 	"net/url"
 	"slices"
 
@@ -10,12 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
-const (
-	metricName = "__name__"
-	// maxLabels is more than any tenant may have in a series. It bounds the memory for those
-	// of a line.
-	maxLabels = 10_000
-)
+const metricName = "__name__"
 
 // label is a name and a value. Both may point into a line.
 type label struct{ name, value []byte }
@@ -56,10 +50,10 @@ func (s *labelSet) copy(text string) []byte {
 
 // room returns an error if no series has more labels.
 func (s *labelSet) room() error {
-	if len(s.labels) < maxLabels {
+	if len(s.labels) < writepath.MaxLabels {
 		return nil
 	}
-	return fmt.Errorf("the series has more than %d labels", maxLabels)
+	return writepath.ErrManyLabels
 }
 
 // add adds a label. Name and value must stay valid until the series of the line are added.
