@@ -14,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
-	"github.com/quorate/quorate/internal/query/metricsql"
 )
 
 // The paths under which the API is served: Prometheus', Mimir's, and Cortex' former
@@ -41,6 +40,7 @@ type API struct {
 	turns   *queryTurns
 	exports *queryTurns // which last as long as their clients read
 	memory  *memory
+	texts   *memory // for parsed texts
 	active  *activeQueries
 	known   *familyCache
 	use     useCounter
@@ -69,6 +69,7 @@ func New(config Config) (*API, error) {
 		turns:   newTurns(config.Engine.Concurrency, m.waiting),
 		exports: newTurns(config.Read.Concurrency, m.waiting),
 		memory:  newMemory(config.Engine, m.waiting),
+		texts:   newMemory(textBudget(config.Engine), m.waiting),
 		active:  newActiveQueries(config.Answered),
 		known:   &familyCache{},
 		started: time.Now(),
@@ -86,11 +87,12 @@ func (a *API) WithConfig(config Config) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &API{config: config, origin: origin, metrics: a.metrics, theirs: a.theirs, turns: a.turns, exports: a.exports, memory: a.memory, active: a.active, known: a.known, started: a.started}
+	next := &API{config: config, origin: origin, metrics: a.metrics, theirs: a.theirs, turns: a.turns, exports: a.exports, memory: a.memory, texts: a.texts, active: a.active, known: a.known, started: a.started}
 	if config.Engine.Concurrency != a.turns.GetMaxConcurrent() {
 		next.turns = newTurns(config.Engine.Concurrency, a.metrics.waiting)
 	}
 	next.memory.resize(config.Engine)
+	next.texts.resize(textBudget(config.Engine))
 	if config.Read.Concurrency != a.exports.GetMaxConcurrent() {
 		next.exports = newTurns(config.Read.Concurrency, a.metrics.waiting)
 	}
@@ -106,22 +108,11 @@ func (a *API) build() {
 	a.use = useCounter{a.config.Use, a.config.Now}
 	registry := features.NewRegistry()
 	a.registerFeatures(registry)
-	a.parser = boundedParser{newParser(), a.config.Limits}
+	a.parser = a.TextLimits().Parser()
 	allowed := newExperiments(a.parser, a.config.Engine.ExperimentalFunctions)
 	a.engine = boundedEngine{newEngines(a.engineOptions(registry)), allowed, a.config.Limits, a.config.Engine, a.metrics, a.active, a.memory, a.config.Logger, a.config.Queried, a.use}
 	a.handler = a.newHandler(registry)
 }
-
-// newParser returns a parser that knows the experimental functions too.
-func newParser() parser.Parser {
-	options := ParserOptions()
-	options.EnableExperimentalFunctions = true
-	return metricsql.NewParser(options)
-}
-
-// ParserOptions are the PromQL options of a Prometheus server without feature flags: no
-// experimental functions and no fill modifiers.
-func ParserOptions() parser.Options { return parser.Options{} }
 
 func (a *API) engineOptions(registry features.Collector) upstream.EngineOpts {
 	step := a.config.Engine.SubqueryStep.Milliseconds()
@@ -150,6 +141,12 @@ func (a *API) Evaluate(ctx context.Context, tenant, expression string, at time.T
 		return nil, err
 	}
 	if err := a.find(ctx, r, []string{tenant}, nil); err != nil {
+		return nil, err
+	}
+	text := a.newText(tenant)
+	defer text.release()
+	text.size.AddExpressions(expression)
+	if err := text.reserve(ctx); err != nil {
 		return nil, err
 	}
 	return rules.EngineQueryFunc(a.engine, a.source)(withRequest(ctx, r), expression, at)

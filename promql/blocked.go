@@ -4,11 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/storage/remote"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
@@ -35,23 +34,19 @@ func (e boundedEngine) checkBlocked(ctx context.Context, q limits.Query) error {
 	if _, own := limitsOf(ctx); len(own.Blocked) == 0 {
 		return nil
 	}
-	if err := e.limits.check(q.Text); err != nil {
+	if err := e.limits.text().Check(q.Text); err != nil {
 		return err
 	}
 	return checkBlocked(ctx, q)
 }
 
 // checkBlockedRead judges each query of a remote read as a selector, such as {__name__="up"}.
-func checkBlockedRead(ctx context.Context, request *prompb.ReadRequest) error {
+func checkBlockedRead(ctx context.Context, request querytext.ReadRequest) error {
 	if _, own := limitsOf(ctx); len(own.Blocked) == 0 {
 		return nil
 	}
-	for _, q := range request.Queries {
-		matchers, err := remote.FromLabelMatchers(q.Matchers)
-		if err != nil {
-			return err
-		}
-		selector := parser.VectorSelector{LabelMatchers: matchers}
+	for i, q := range request.Queries {
+		selector := parser.VectorSelector{LabelMatchers: request.Selectors[i]}
 		query := limits.Query{Text: selector.String(), Start: time.UnixMilli(q.StartTimestampMs), End: time.UnixMilli(q.EndTimestampMs)}
 		if err := checkBlocked(ctx, query); err != nil {
 			return err

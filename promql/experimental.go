@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
@@ -119,7 +120,7 @@ func (a *API) CheckFunctions(ctx context.Context, tenant, expression string) err
 
 // CheckFunctions is API.CheckFunctions without a server. usual is EngineConfig.ExperimentalFunctions, and own the tenant's limit.
 func CheckFunctions(ctx context.Context, usual bool, own limits.Functions, expression string) error {
-	return newExperiments(newParser(), usual).checkFor(ctx, &request{functions: []limits.Functions{own}}, expression)
+	return newExperiments(querytext.Fixed().Parser(), usual).checkFor(ctx, &request{functions: []limits.Functions{own}}, expression)
 }
 
 func (e experiments) checkFor(ctx context.Context, r *request, expression string) error {

@@ -94,10 +94,12 @@ func (m *memory) fits(more int64) bool {
 }
 
 // MemoryBytes returns the memory that queries have reserved.
-func (a *API) MemoryBytes() int64 {
-	a.memory.mu.Lock()
-	defer a.memory.mu.Unlock()
-	return a.memory.taken + a.memory.sorting
+func (a *API) MemoryBytes() int64 { return a.memory.reserved() + a.texts.reserved() }
+
+func (m *memory) reserved() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.taken + m.sorting
 }
 
 // tryTake reserves more memory for a query that holds some, unless another has waited

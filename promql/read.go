@@ -1,7 +1,7 @@
 package promql
 
 import (
-	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -11,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/storage/remote"
 
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/rawscan"
 )
 
@@ -22,10 +24,10 @@ const maxReadRequestBytes = 1 << 20
 func (a *API) read() http.HandlerFunc {
 	turns := make(chan struct{}, a.config.Read.Concurrency)
 	return func(w http.ResponseWriter, r *http.Request) {
-		var request *prompb.ReadRequest
+		var request querytext.ReadRequest
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxReadRequestBytes))
 		if err == nil {
-			request, err = decodeReadRequest(body)
+			request, err = decodeReadRequest(r.Context(), body)
 		}
 		if err == nil {
 			err = checkBlockedRead(r.Context(), request)
@@ -34,6 +36,9 @@ func (a *API) read() http.HandlerFunc {
 		switch {
 		case errors.As(err, &tooLarge):
 			http.Error(w, "remote read: "+err.Error(), http.StatusRequestEntityTooLarge)
+			return
+		case quorate.KindOf(err) == quorate.Unavailable, quorate.KindOf(err) == quorate.TooLarge:
+			refuseRead(w, err)
 			return
 		case err != nil:
 			http.Error(w, "remote read: "+err.Error(), http.StatusBadRequest)
@@ -90,22 +95,21 @@ func hintsOf(query *prompb.Query) *storage.SelectHints {
 	return hints
 }
 
-// decodeReadRequest decodes a request and checks its matchers.
-func decodeReadRequest(body []byte) (*prompb.ReadRequest, error) {
+// decodeReadRequest decodes a request, when there is memory for its matchers.
+func decodeReadRequest(ctx context.Context, body []byte) (querytext.ReadRequest, error) {
 	// Check this before allocating the declared size.
 	if n, err := snappy.DecodedLen(body); err != nil {
-		return nil, err
+		return querytext.ReadRequest{}, err
 	} else if n > maxReadRequestBytes {
-		return nil, &http.MaxBytesError{Limit: maxReadRequestBytes}
+		return querytext.ReadRequest{}, &http.MaxBytesError{Limit: maxReadRequestBytes}
 	}
-	request, err := remote.DecodeReadRequest(&http.Request{Body: io.NopCloser(bytes.NewReader(body))})
+	message, err := snappy.Decode(nil, body)
 	if err != nil {
-		return nil, err
+		return querytext.ReadRequest{}, err
 	}
-	for _, q := range request.Queries {
-		if _, err := remote.FromLabelMatchers(q.Matchers); err != nil {
-			return nil, err
-		}
+	r, ok := requestOf(ctx)
+	if !ok {
+		return querytext.ReadRequest{}, errNoRequest
 	}
-	return request, nil
+	return querytext.ParseReadRequest(message, &r.text.size, func() error { return r.text.reserve(ctx) })
 }

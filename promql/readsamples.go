@@ -10,13 +10,14 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/storage/remote"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
@@ -24,15 +25,15 @@ import (
 // readSamples serves a remote read of the sampled response type: all series of all
 // queries in one message. Upstream's handler first creates an object for each sample,
 // which takes five times as long.
-func (a *API) readSamples(w http.ResponseWriter, r *http.Request, request *prompb.ReadRequest) {
+func (a *API) readSamples(w http.ResponseWriter, r *http.Request, request querytext.ReadRequest) {
 	answer, ok := a.answers.Get().(*sampledAnswer)
 	if !ok {
 		answer = new(sampledAnswer)
 	}
 	defer a.answers.Put(answer)
 	answer.reset(a.config.Read.Samples)
-	for _, query := range request.Queries {
-		if err := a.readQuery(r.Context(), query, answer); err != nil {
+	for i, query := range request.Queries {
+		if err := a.readQuery(r.Context(), query, request.Selectors[i], answer); err != nil {
 			refuseRead(w, err)
 			return
 		}
@@ -42,15 +43,11 @@ func (a *API) readSamples(w http.ResponseWriter, r *http.Request, request *promp
 	answer.send(w)
 }
 
-func (a *API) readQuery(ctx context.Context, query *prompb.Query, answer *sampledAnswer) error {
-	matchers, err := remote.FromLabelMatchers(query.Matchers)
-	if err != nil {
-		return quorate.Errorf(quorate.Invalid, "%w", err)
-	}
+func (a *API) readQuery(ctx context.Context, query *prompb.Query, matchers []*labels.Matcher, answer *sampledAnswer) error {
 	querier := a.source.querier(query.StartTimestampMs, query.EndTimestampMs)
 	defer func() { _ = querier.Close() }()
 	set := querier.Select(ctx, false, hintsOf(query), matchers...)
-	err = answer.add(ctx, set)
+	err := answer.add(ctx, set)
 	noteWarnings(ctx, set.Warnings())
 	return err
 }

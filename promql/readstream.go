@@ -11,10 +11,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/storage/remote"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/transfer/plainchunk"
 	"github.com/quorate/quorate/internal/transfer/writeproto"
@@ -31,7 +31,7 @@ const (
 )
 
 // readStream serves a remote read of the streamed response type.
-func (a *API) readStream(w http.ResponseWriter, r *http.Request, request *prompb.ReadRequest, form chunkForm) {
+func (a *API) readStream(w http.ResponseWriter, r *http.Request, request querytext.ReadRequest, form chunkForm) {
 	a.metrics.streamedReads.Inc()
 	defer a.metrics.streamedReads.Dec()
 	w.Header().Set("Content-Type", "application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse")
@@ -39,7 +39,7 @@ func (a *API) readStream(w http.ResponseWriter, r *http.Request, request *prompb
 	defer s.release()
 	for i, query := range request.Queries {
 		s.query = int64(i)
-		if err := s.addQuery(r.Context(), a.source, query, form); errors.Is(err, errClientGone) {
+		if err := s.addQuery(r.Context(), a.source, query, request.Selectors[i], form); errors.Is(err, errClientGone) {
 			return
 		} else if err != nil {
 			// After the first frames, a client takes the text for a damaged frame, as from Prometheus.
@@ -62,11 +62,7 @@ type chunkStream struct {
 	xor        []byte // scratch space
 }
 
-func (s *chunkStream) addQuery(ctx context.Context, source *queryable, query *prompb.Query, form chunkForm) error {
-	matchers, err := remote.FromLabelMatchers(query.Matchers)
-	if err != nil {
-		return err
-	}
+func (s *chunkStream) addQuery(ctx context.Context, source *queryable, query *prompb.Query, matchers []*labels.Matcher, form chunkForm) error {
 	hints := hintsOf(query)
 	if form == plainChunks && rawscan.IsAsked(hints) {
 		q := source.querier(query.StartTimestampMs, query.EndTimestampMs)

@@ -49,6 +49,7 @@ type request struct {
 	header      http.Header // nil for an evaluation without a request
 	parameters  url.Values  // of the URL and the body
 	filter      seriesfilter.Filter
+	text        *requestText // nil for an evaluation without a request
 	// who and address are the credential's name and the client's host:port. An evaluation without a request has neither.
 	who, address string
 	// ended returns the reason why the request was cancelled, or nil.
@@ -174,8 +175,8 @@ func (r *request) failed() error {
 }
 
 // admit returns the context for an HTTP request, with its tenant and its data source. It fails
-// if the request has no valid tenant, consistency or filter.
-func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *request, error) {
+// if the request has no valid tenant, consistency or filter. It first reserves the memory for the request's texts.
+func (a *API) admit(ctx context.Context, r *http.Request, text *requestText) (context.Context, *request, error) {
 	names, err := a.config.Tenancy.ForRead(r)
 	if err != nil {
 		return nil, nil, err
@@ -191,13 +192,18 @@ func (a *API) admit(ctx context.Context, r *http.Request) (context.Context, *req
 	if ctx, err = answeringFor(ctx, r, parameters); err != nil {
 		return nil, nil, err
 	}
-	req := &request{ended: ctx.Err, header: r.Header, parameters: parameters, consistency: consistency, who: a.config.Who(ctx), address: r.RemoteAddr}
+	text.share.tenant = strings.Join(names, "|")
+	text.addRequest(parameters, r.Header)
+	if err := text.reserve(ctx); err != nil {
+		return nil, nil, err
+	}
+	req := &request{ended: ctx.Err, text: text, header: r.Header, parameters: parameters, consistency: consistency, who: a.config.Who(ctx), address: r.RemoteAddr}
 	if seriesfilter.Given(parameters) {
-		if req.filter, err = seriesfilter.Of(r); err != nil {
+		if req.filter, err = seriesfilter.Of(r, a.TextLimits()); err != nil {
 			return nil, nil, err
 		}
 	}
-	policy, err := seriesfilter.PolicyOf(r, names...)
+	policy, err := seriesfilter.PolicyOf(r, a.TextLimits(), names...)
 	if err != nil {
 		return nil, nil, err
 	}

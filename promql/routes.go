@@ -203,9 +203,11 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 			m.duration.WithLabelValues(name).Observe(time.Since(start).Seconds())
 			m.requests.WithLabelValues(name, strconv.Itoa(answer.code)).Inc()
 		}()
+		text := a.newText("")
+		defer text.release()
 		if of == withoutTenant {
 			serve(answer, r)
-		} else if ctx, request, err := a.admit(r.Context(), r); err != nil {
+		} else if ctx, request, err := a.admit(r.Context(), r, text); err != nil {
 			a.refuse(answer, err)
 		} else {
 			answer.request, request.response = request, answer

@@ -7,12 +7,11 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/rules"
-	"github.com/prometheus/prometheus/storage/remote"
 
 	"github.com/quorate/quorate/internal/query/metricuse"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 // useCounter counts which metrics requests read. Without a table it does nothing.
@@ -67,13 +66,11 @@ func (c useCounter) series(ctx context.Context, via metricuse.Via, from int64, s
 	c.count(ctx, via, func(read *metricuse.Read) { read.AddSeries(from, selectors...) })
 }
 
-// remoteRead counts a request that decodeReadRequest has checked.
-func (c useCounter) remoteRead(ctx context.Context, request *prompb.ReadRequest) {
+// remoteRead counts a request of remote read.
+func (c useCounter) remoteRead(ctx context.Context, request querytext.ReadRequest) {
 	c.count(ctx, metricuse.Export, func(read *metricuse.Read) {
-		for _, q := range request.Queries {
-			if matchers, err := remote.FromLabelMatchers(q.Matchers); err == nil {
-				read.AddSeries(q.StartTimestampMs, matchers)
-			}
+		for i, q := range request.Queries {
+			read.AddSeries(q.StartTimestampMs, request.Selectors[i])
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 
 // BenchmarkUse is what counting adds to the request of BenchmarkQuery, which is the cheapest possible panel.
 func BenchmarkUse(b *testing.B) {
-	expression, err := parser.NewParser(ParserOptions()).ParseExpr("sum by (job) (rate(http_requests_total[5m]))")
+	expression, err := parser.NewParser(parser.Options{}).ParseExpr("sum by (job) (rate(http_requests_total[5m]))")
 	require.NoError(b, err)
 	statement := &parser.EvalStmt{Expr: expression, Start: time.Now()}
 	ctx := withRequest(b.Context(), &request{

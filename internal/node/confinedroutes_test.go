@@ -118,7 +118,7 @@ func TestProtocol48EveryRouteConfinesOrRejectsAToken(t *testing.T) {
 	table.operation.Register(operation)
 	below := slices.Concat(patternsOf(t, operation), s.queryPatterns(t))
 	public := slices.Concat(below, patternsOf(t, table.publicHandler(s.handlers.Load().writes)),
-		patternsOf(t, ruler.ConfigHandler(nil, tenancyOf(&s.settings), nil, ruler.Permit{}, false)))
+		patternsOf(t, ruler.ConfigHandler(nil, tenancyOf(&s.settings), nil, ruler.Permit{}, nil, false)))
 	unused := knownRoutes()
 	for _, pattern := range public {
 		method, path, name := splitPattern(pattern)

@@ -42,6 +42,11 @@ type handlers struct {
 // liveHandlers has the handlers with the current settings. There are none until the node serves.
 type liveHandlers struct{ atomic.Pointer[handlers] }
 
+// room is the querytext.Room of the current handlers.
+func (l *liveHandlers) room(ctx context.Context, tenant string, work func(take func(bytes int) error) error) error {
+	return l.Load().queries.Room(ctx, tenant, work)
+}
+
 // Queries describes the queries of some tenants.
 func (l *liveHandlers) Queries(covers querylog.Covers) querylog.Report {
 	if handlers := l.Load(); handlers != nil {

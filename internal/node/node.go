@@ -359,7 +359,7 @@ func (n *Node) serve() error {
 		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
 		status: n.status, listeners: n.listeners, vitals: n.vitals,
 		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.reloader.serveReload,
-		followers: newFollowers(n.data.Reader, n.meta.Client, n.limits, n.listeners.access, n.use, &n.settings, n.logger),
+		followers: newFollowers(n.data.Reader, n.meta.Client, n.limits, n.listeners.access, n.use, n.handlers, &n.settings, n.logger),
 	}
 	g := &gateway{
 		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, data: n.data,

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/ops/console"
 	"github.com/quorate/quorate/internal/ops/vitals"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/internal/transfer/follow"
@@ -257,7 +258,14 @@ func (t *routeTable) watchRoutes() (routes []route) {
 // scoped lets a sender who may not know about the cluster know about its own tenants.
 func (t *routeTable) scoped(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		rights, err := t.listeners.access.RightsOf(r)
+		var rights access.Rights
+		size := querytext.Size{Limits: t.handlers.Load().queries.TextLimits()}
+		seriesfilter.AddTexts(&size, r.URL.Query(), r.Header)
+		const anyone = "" // the sender is not known yet
+		err := querytext.Room(t.handlers.room).Run(r.Context(), anyone, &size, func() (err error) {
+			rights, err = t.listeners.access.RightsOf(r, size.Limits)
+			return err
+		})
 		if err != nil {
 			httperror.Refuse(w, err)
 			return

@@ -163,7 +163,7 @@ func (s *ruleService) ruleRoutes(signed func(http.Handler) http.Handler) (routes
 			routes = append(routes, route{pattern: "GET " + prefix + path, need: access.Read, handler: signed(lists.Serve(path)), confinable: true})
 		}
 	}
-	changes := httpserver.SameOrigin(ruler.ConfigHandler(s.meta.Client, tenancyOf(s.settings), liveTenantNames(s.meta.Client, s.live), s.permit(), s.settings.Ruler.Directory != ""))
+	changes := httpserver.SameOrigin(ruler.ConfigHandler(s.meta.Client, tenancyOf(s.settings), liveTenantNames(s.meta.Client, s.live), s.permit(), s.handlers.room, s.settings.Ruler.Directory != ""))
 	for _, path := range ruler.ConfigPaths() {
 		for _, below := range []string{"", "/"} {
 			routes = append(routes, route{pattern: "GET " + path + below, need: access.Read, handler: changes, confinable: true},

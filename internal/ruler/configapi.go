@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/httpform"
 	"github.com/quorate/quorate/internal/base/yamlfile"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/metasvc"
@@ -38,13 +39,14 @@ type configAPI struct {
 	tenancy  tenancy.Config
 	tenants  Tenants
 	permit   Permit
+	room     querytext.Room
 	hasFiles bool
 }
 
 // ConfigHandler returns the handler for all ConfigPaths. If the node has a rule directory
 // (hasFiles), requests cannot change the groups from files.
-func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, permit Permit, hasFiles bool) http.Handler {
-	a := &configAPI{metadata: metadata, tenancy: requests, tenants: tenants, permit: permit, hasFiles: hasFiles}
+func ConfigHandler(metadata Metadata, requests tenancy.Config, tenants Tenants, permit Permit, room querytext.Room, hasFiles bool) http.Handler {
+	a := &configAPI{metadata: metadata, tenancy: requests, tenants: tenants, permit: permit, room: room, hasFiles: hasFiles}
 	mux := http.NewServeMux()
 	for _, path := range ConfigPaths() {
 		mux.HandleFunc("GET "+path, a.list)
@@ -139,7 +141,13 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	commands, err := parseRequest(r.PathValue("namespace"), text)
+	var commands []metasvc.SetRules
+	err = a.room(r.Context(), name, func(take func(int) error) (err error) {
+		if commands, err = parseRequest(r.PathValue("namespace"), text, take); err != nil {
+			return err
+		}
+		return a.checkPermitted(r.Context(), name, commands)
+	})
 	if err == nil {
 		err = a.store(r.Context(), name, commands)
 	}
@@ -150,8 +158,8 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 	accept(w)
 }
 
-// store checks all commands of a request, and then proposes them for a tenant.
-func (a *configAPI) store(ctx context.Context, name string, commands []metasvc.SetRules) error {
+// checkPermitted returns the error of the first group that a tenant may not store.
+func (a *configAPI) checkPermitted(ctx context.Context, name string, commands []metasvc.SetRules) error {
 	for _, c := range commands {
 		for _, g := range c.Groups {
 			if err := a.permit.Group(ctx, name, g); err != nil {
@@ -159,6 +167,11 @@ func (a *configAPI) store(ctx context.Context, name string, commands []metasvc.S
 			}
 		}
 	}
+	return nil
+}
+
+// store checks all commands of a request against the stored groups, and then proposes them for a tenant.
+func (a *configAPI) store(ctx context.Context, name string, commands []metasvc.SetRules) error {
 	tenant, err := a.tenants.EnsureTenant(ctx, name)
 	if err != nil {
 		return err

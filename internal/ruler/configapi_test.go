@@ -38,7 +38,7 @@ func (storedGroups) SetRules(context.Context, metasvc.SetRules) (int, error) { r
 func (m storedGroups) request(t *testing.T, method, path string) *httptest.ResponseRecorder {
 	t.Helper()
 	w := httptest.NewRecorder()
-	ConfigHandler(m, tenancy.Config{}, oneTenant{}, Permit{}, false).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, "/config/v1/rules"+path, http.NoBody))
+	ConfigHandler(m, tenancy.Config{}, oneTenant{}, Permit{}, nil, false).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, "/config/v1/rules"+path, http.NoBody))
 	return w
 }
 
@@ -57,7 +57,7 @@ func (m storedGroups) read(t *testing.T, path string, into any) (text string) {
 
 func TestTheListMeansWhatWasSent(t *testing.T) {
 	for name, text := range acceptedFiles() {
-		commands, err := parseRequest("n", []byte(text))
+		commands, err := parseRequest("n", []byte(text), anyMemory)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,10 @@ import (
 )
 
 // definition is a parsed group. It is the rules.GroupLoader of the group's manager.
-type definition struct{ group rulefmt.RuleGroup }
+type definition struct {
+	group  rulefmt.RuleGroup
+	parser groupParser
+}
 
 // define parses a stored group. If that fails, it also returns a group with one rule that must not
 // be evaluated. That rule shows the error, because Prometheus' API knows no health of groups and
@@ -24,7 +27,7 @@ func define(g *metasvc.RuleGroup) (definition, error) {
 		group = rulefmt.RuleGroup{Name: g.Name, Rules: []rulefmt.Rule{{Record: g.Name, Expr: `"the rules of this group cannot be read"`}}}
 		err = fmt.Errorf("its stored text is invalid, send it again: %w", err)
 	}
-	return definition{group}, err
+	return definition{group, parserOf(group)}, err
 }
 
 // Load returns the group.
@@ -33,8 +36,8 @@ func (d *definition) Load(string, bool, model.ValidationScheme) (*rulefmt.RuleGr
 }
 
 // Parse parses an expression of the group.
-func (*definition) Parse(expression string) (parser.Expr, error) {
-	return ruleParser().ParseExpr(expression)
+func (d *definition) Parse(expression string) (parser.Expr, error) {
+	return d.parser.ParseExpr(expression)
 }
 
 // unevaluated returns a group for Prometheus' API whose state this node does not have.

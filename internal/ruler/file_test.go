@@ -38,7 +38,7 @@ func TestACopyByTheAPIIsFromNoFile(t *testing.T) {
 	var m storedGroups
 	m.texts = append(m.texts, groups[0].RuleText)
 	for _, text := range []string{groups[0].Text, m.request(t, http.MethodGet, "/n/g").Body.String()} {
-		commands, err := parseRequest("other", []byte(text))
+		commands, err := parseRequest("other", []byte(text), anyMemory)
 		if err != nil || FileOf(commands[0].Groups[0]) != "" || !SameRules(commands[0].Groups[0], groups[0].RuleText) {
 			t.Errorf("%q is stored as %+v: %v", text, commands, err)
 		}

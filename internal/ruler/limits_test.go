@@ -48,7 +48,7 @@ func TestRestoringAlertsKeepsTemplatesWithinTheirLimits(t *testing.T) {
 }
 
 func TestATemplateThatIsTooLongIsNotStored(t *testing.T) {
-	_, err := parseRequest("n", []byte("name: g\nrules: [{alert: A, expr: m, annotations: {a: '"+strings.Repeat("{{ if 1 }}", 10_000)+"'}}]"))
+	_, err := parseRequest("n", []byte("name: g\nrules: [{alert: A, expr: m, annotations: {a: '"+strings.Repeat("{{ if 1 }}", 10_000)+"'}}]"), anyMemory)
 	require.ErrorContains(t, err, `line 1: group "g": "a": the template has 100000 bytes`)
 }
 

@@ -42,7 +42,7 @@ metadata:
 // requested lists the namespaces that a request replaces, with the first expression of each group.
 func requested(t *testing.T, namespace, body string) string {
 	t.Helper()
-	commands, err := parseRequest(namespace, []byte(body))
+	commands, err := parseRequest(namespace, []byte(body), anyMemory)
 	if err != nil {
 		return err.Error()
 	}

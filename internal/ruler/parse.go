@@ -12,21 +12,11 @@ import (
 	"strings"
 
 	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/base/yamlfile"
 	"github.com/quorate/quorate/metasvc"
-	"github.com/quorate/quorate/promql"
 )
-
-// ruleParser returns the parser for the expressions of rules. It knows the experimental functions.
-// The tenant's limits decide about those when a group is stored, and at each evaluation.
-func ruleParser() parser.Parser {
-	options := promql.ParserOptions()
-	options.EnableExperimentalFunctions = true
-	return metricsql.NewParser(options)
-}
 
 // Group is a valid group of a request or a file.
 type Group struct {
@@ -62,11 +52,17 @@ func checkGroups(sections []section) ([]Group, error) {
 
 // parseRequest parses and checks the body of a request. The namespace is that of its path, or
 // empty. It returns a command for each namespace, without the tenant. The error is of kind Invalid
-// and names the line.
-func parseRequest(namespace string, body []byte) (commands []metasvc.SetRules, err error) {
+// and names the line, unless it is that of take, which is called before memory is used.
+func parseRequest(namespace string, body []byte, take func(bytes int) error) (commands []metasvc.SetRules, err error) {
+	if err := yamlfile.CheckBody(body, take); err != nil {
+		return nil, fmt.Errorf("rules: %w", err)
+	}
 	sections, err := requestSections(namespace, body)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "rules: %w", err)
+	}
+	if err := take(expressionBytes(sections)); err != nil {
+		return nil, fmt.Errorf("rules: %w", err)
 	}
 	groups, err := checkGroups(sections)
 	if err == nil && len(groups) == 0 {
@@ -158,6 +154,9 @@ const fileMark = "--- # from the file "
 // ParseFile parses and checks a file of the rule directory. Documents that name no namespace get
 // the given one. The texts of the groups record the path, for FileOf. The error names the line.
 func ParseFile(path, namespace string, text []byte) ([]Group, error) {
+	if err := yamlfile.CheckBody(text, nil); err != nil {
+		return nil, err
+	}
 	sections, err := readSections(text)
 	if err != nil {
 		return nil, err

@@ -79,7 +79,7 @@ func asPrometheus(text string) ([]rulefmt.RuleGroup, []error) {
 // asStored returns the groups that are evaluated after a file was sent.
 func asStored(t *testing.T, text string) (groups []rulefmt.RuleGroup, err error) {
 	t.Helper()
-	commands, err := parseRequest("n", []byte(text))
+	commands, err := parseRequest("n", []byte(text), anyMemory)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func TestRejectionsNameTheirCause(t *testing.T) {
 		"name: a\nevaluation_delay: 90s\nquery_offset: 1m":        "evaluation_delay and query_offset differ",
 		"groups:\n- {name: a, rules: []}\n- {name: a, rules: []}": `3:3: groupname: "a" is repeated`,
 	} {
-		if _, err := parseRequest("n", []byte(text)); quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), want) {
+		if _, err := parseRequest("n", []byte(text), anyMemory); quorate.KindOf(err) != quorate.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.80q: got %v, want %q", text, err, want)
 		}
 	}
@@ -179,7 +179,7 @@ func TestRejectionsNameTheirLine(t *testing.T) {
 		"<<<<<<< HEAD",
 		"\ufeffgroups:",
 	} {
-		if _, err := parseRequest("n", []byte(head+seventh+tail)); err == nil || !strings.HasPrefix(err.Error(), "rules: line 7") {
+		if _, err := parseRequest("n", []byte(head+seventh+tail), anyMemory); err == nil || !strings.HasPrefix(err.Error(), "rules: line 7") {
 			t.Errorf("%q: %v", seventh, err)
 		}
 	}
@@ -207,7 +207,7 @@ func TestMimirsFormerNameOfTheQueryOffset(t *testing.T) {
 func TestARuleInMetricsQLIsExplained(t *testing.T) {
 	text := []byte("groups: [{name: g, rules: [{record: r, expr: median(up)}]}]")
 	_, ofFile := ParseFile("a.yml", "a", text)
-	_, ofRequest := parseRequest("a", text)
+	_, ofRequest := parseRequest("a", text, anyMemory)
 	for _, err := range []error{ofFile, ofRequest} {
 		if err == nil || !strings.Contains(err.Error(), "MetricsQL allows the function median") {
 			t.Errorf("got %v", err)

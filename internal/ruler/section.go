@@ -133,7 +133,7 @@ func (g ruleGroup) check() (rulefmt.RuleGroup, error) {
 		Groups []rulefmt.RuleGroupNode `yaml:"groups"`
 	}{[]rulefmt.RuleGroupNode{position}}
 	file := rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{group}}
-	errs := file.Validate(positions, model.UTF8Validation, ruleParser())
+	errs := file.Validate(positions, model.UTF8Validation, parserOf(group))
 	for i, err := range errs {
 		errs[i] = g.locate(err)
 	}
@@ -172,7 +172,7 @@ func (g ruleGroup) checkLimit() error {
 
 // text checks a group, and returns it as YAML that needs no other part of its document.
 func (g ruleGroup) text() (string, error) {
-	if err := g.checkTemplateSizes(); err != nil {
+	if err := cmp.Or(g.checkTemplateSizes(), g.checkExpressionSizes()); err != nil {
 		return "", err
 	}
 	if _, err := g.check(); err != nil {

@@ -41,13 +41,13 @@ func TestHarmfulFieldsOfVmalertAreRejectedByName(t *testing.T) {
 		"type": "graphite", "params": `{nocache: ["1"], extra_label: [env=dev]}`, "extra_filter_labels": "{env: dev}", "tenant": "0",
 		"headers": "['X-Scope-OrgID: b']", "notifier_headers": "['X-Scope-OrgID: b']", "eval_offset": "0s",
 	} {
-		_, err := parseRequest("n", []byte("name: a\n"+name+": "+value))
+		_, err := parseRequest("n", []byte("name: a\n"+name+": "+value), anyMemory)
 		require.ErrorContains(t, err, `line 2: group "a": vmalert's field `+name+" cannot be obeyed")
 	}
 	for fields, want := range map[string]string{
 		"eval_delay: 1m\nquery_offset: 2m": "differ", "eval_delay: soon": "line 2: eval_delay", "concurency: 2": "field concurency not found",
 	} {
-		_, err := parseRequest("n", []byte("name: a\n"+fields))
+		_, err := parseRequest("n", []byte("name: a\n"+fields), anyMemory)
 		require.ErrorContains(t, err, want)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -48,7 +49,7 @@ func useNewestFormat(t testing.TB, r *Rig) {
 
 func TestAlternativesAreReadFromNodesOfBothVersions(t *testing.T) {
 	t.Parallel()
-	filter, err := seriesfilter.Parse("test", []string{`{job=~"a|b"}`, `{job=~"b|c"}`})
+	filter, err := seriesfilter.Parse("test", []string{`{job=~"a|b"}`, `{job=~"b|c"}`}, querytext.Fixed())
 	require.NoError(t, err)
 	matchers := filter.Matchers()
 	for _, older := range []bool{true, false} {

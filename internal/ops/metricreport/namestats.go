@@ -10,6 +10,7 @@ import (
 	"github.com/grafana/regexp"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 const (
@@ -87,7 +88,7 @@ func patternOf(text string) (*regexp.Regexp, error) {
 	if len(text) > maxPatternBytes {
 		return nil, quorate.Errorf(quorate.Invalid, "match_pattern has %d bytes, and the limit is %d", len(text), maxPatternBytes)
 	}
-	pattern, err := regexp.Compile(text)
+	pattern, err := querytext.Fixed().Regexp(text)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "match_pattern %q must be a regular expression: %w", text, err)
 	}

@@ -9,10 +9,9 @@ import (
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 // maxConfined limits the product of a token's alternatives and those of its request.
@@ -30,14 +29,22 @@ type Confinement struct {
 	ID uint64
 }
 
-// NewConfinement parses the selectors of a token. Its error is of kind Invalid, and quotes the selector.
+// NewConfinement parses the selectors of a new token. Its error is of kind Invalid, and quotes an invalid selector.
 func NewConfinement(token string, selectors []string) (*Confinement, error) {
+	if err := querytext.Fixed().Check(selectors...); err != nil {
+		return nil, fmt.Errorf("selectors: %w", err)
+	}
+	return StoredConfinement(token, selectors)
+}
+
+// StoredConfinement is NewConfinement without limits, for a token that exists.
+func StoredConfinement(token string, selectors []string) (*Confinement, error) {
 	if len(selectors) == 0 {
 		return nil, quorate.Errorf(quorate.Invalid, `no selector is given, such as {namespace="shop"}`)
 	}
 	c := &Confinement{Token: token}
 	for _, text := range selectors {
-		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
+		matchers, err := querytext.Trusted().ParseMetricSelector(text)
 		switch {
 		case err != nil:
 			return nil, quorate.Errorf(quorate.Invalid, `%.200q is not a selector, such as {namespace="shop"}: %w`, text, err)

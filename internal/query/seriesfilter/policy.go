@@ -1,15 +1,14 @@
 package seriesfilter
 
 import (
+	"iter"
 	"net/http"
 	"net/url"
 	"strings"
 
-	"github.com/prometheus/prometheus/promql/parser"
-
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 // PolicyHeader has entries TENANT:SELECTOR, in several values or separated by commas. A selector is
@@ -22,19 +21,17 @@ type Policy map[string]Filter
 // PolicyOf returns the policy of a request that reads these tenants, or nil if it has no
 // PolicyHeader. Each tenant needs an entry, so that a misspelt name does not open it. Errors are
 // of kind Invalid.
-func PolicyOf(r *http.Request, tenants ...string) (Policy, error) {
-	values := r.Header[PolicyHeader]
-	if len(values) == 0 {
+func PolicyOf(r *http.Request, limits querytext.Limits, tenants ...string) (Policy, error) {
+	if len(r.Header[PolicyHeader]) == 0 {
 		return nil, nil
 	}
 	policy, count := make(Policy, len(tenants)), 0
 	for _, tenant := range tenants {
 		policy[tenant] = nil
 	}
-	for entry := range strings.SplitSeq(strings.Join(values, ","), ",") {
-		tenant, encoded, found := strings.Cut(strings.TrimSpace(entry), ":")
-		selector, err := url.PathUnescape(encoded)
-		if !found || err != nil || tenant == "" {
+	for entry := range policyEntries(r.Header) {
+		tenant, selector, ok := splitEntry(entry)
+		if !ok {
 			return nil, quorate.Errorf(quorate.Invalid, "header %s has %.200q, must be TENANT:SELECTOR with a percent-encoded selector", PolicyHeader, entry)
 		}
 		if _, read := policy[tenant]; !read {
@@ -43,7 +40,7 @@ func PolicyOf(r *http.Request, tenants ...string) (Policy, error) {
 		if count++; count > mostGiven {
 			return nil, quorate.Errorf(quorate.Invalid, "header %s has more than %d selectors", PolicyHeader, mostGiven)
 		}
-		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(selector)
+		matchers, err := limits.Parser().ParseMetricSelector(selector)
 		if err != nil {
 			return nil, quorate.Errorf(quorate.Invalid, "header %s has the invalid selector %.200q (write a comma as %%2C, and a space as %%20): %w", PolicyHeader, selector, err)
 		}
@@ -55,6 +52,16 @@ func PolicyOf(r *http.Request, tenants ...string) (Policy, error) {
 		}
 	}
 	return policy, nil
+}
+
+func policyEntries(header http.Header) iter.Seq[string] {
+	return strings.SplitSeq(strings.Join(header[PolicyHeader], ","), ",")
+}
+
+func splitEntry(entry string) (tenant, selector string, ok bool) {
+	tenant, encoded, found := strings.Cut(strings.TrimSpace(entry), ":")
+	selector, err := url.PathUnescape(encoded)
+	return tenant, selector, found && err == nil && tenant != ""
 }
 
 // Within returns the filter of the series that pass both f and a policy's filter. Its error is of

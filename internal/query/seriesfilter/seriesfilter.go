@@ -13,11 +13,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 // mostGiven limits the alternatives, each of which costs a read, and the labels.
@@ -29,16 +28,16 @@ type Filter [][]*labels.Matcher
 // Of returns the filter in a request's parameters. The caller has parsed the body's form, if any.
 // A series must pass the URL's filter and the body's, so a client cannot widen what a proxy has
 // added. Errors are of kind Invalid.
-func Of(r *http.Request) (Filter, error) {
-	query, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "error parsing form values: %w", err)
-	}
-	inURL, err := parse(query)
+func Of(r *http.Request, limits querytext.Limits) (Filter, error) {
+	query, err := queryOf(r)
 	if err != nil {
 		return nil, err
 	}
-	inBody, err := parse(r.PostForm)
+	inURL, err := parse(query, limits)
+	if err != nil {
+		return nil, err
+	}
+	inBody, err := parse(r.PostForm, limits)
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +45,27 @@ func Of(r *http.Request) (Filter, error) {
 		return nil, quorate.Errorf(quorate.Invalid, "extra_filters[] gives %d alternatives, the limit is %d", n, mostGiven)
 	}
 	return inURL.And(inBody), nil
+}
+
+func queryOf(r *http.Request) (url.Values, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, quorate.Errorf(quorate.Invalid, "error parsing form values: %w", err)
+	}
+	return query, nil
+}
+
+// AddTexts adds all that Of and PolicyOf parse to a size. parameters are those of the request's URL and body.
+func AddTexts(size *querytext.Size, parameters url.Values, header http.Header) {
+	size.AddExpressions(selectorsIn(parameters)...)
+	for entry := range policyEntries(header) {
+		_, selector, _ := splitEntry(entry) // PolicyOf rejects an invalid one
+		size.AddExpressions(selector)
+	}
+}
+
+func selectorsIn(parameters url.Values) []string {
+	return slices.Concat(parameters["extra_filters[]"], parameters["extra_filters"])
 }
 
 // Given reports whether parameters have a filter, valid or not.
@@ -63,13 +83,13 @@ func isFilter(name string) bool {
 	return strings.HasPrefix(name, "extra_label") || strings.HasPrefix(name, "extra_filter")
 }
 
-func parse(parameters url.Values) (Filter, error) {
+func parse(parameters url.Values, limits querytext.Limits) (Filter, error) {
 	for name := range parameters {
 		if isFilter(name) && name != "extra_label" && name != "extra_filters[]" && name != "extra_filters" {
 			return nil, quorate.Errorf(quorate.Invalid, "unknown parameter %q: use extra_label or extra_filters[]", name)
 		}
 	}
-	alternatives, err := Parse("extra_filters[]", slices.Concat(parameters["extra_filters[]"], parameters["extra_filters"]))
+	alternatives, err := Parse("extra_filters[]", selectorsIn(parameters), limits)
 	if err != nil || !parameters.Has("extra_label") {
 		return alternatives, err
 	}
@@ -87,11 +107,11 @@ func parse(parameters url.Values) (Filter, error) {
 }
 
 // Parse returns the filter with the selectors of a parameter. Errors are of kind Invalid.
-func Parse(parameter string, selectors []string) (Filter, error) {
+func Parse(parameter string, selectors []string, limits querytext.Limits) (Filter, error) {
 	if len(selectors) > mostGiven {
 		return nil, quorate.Errorf(quorate.Invalid, "%s gives %d alternatives, the limit is %d", parameter, len(selectors), mostGiven)
 	}
-	f, err := metricsql.NewParser(parser.Options{}).ParseMetricSelectors(selectors)
+	f, err := limits.Parser().ParseMetricSelectors(selectors)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %w", parameter, err)
 	}
@@ -133,8 +153,8 @@ func Reject(next http.HandlerFunc) http.HandlerFunc {
 		if r.Method == http.MethodGet {
 			r = DropMalformed(w, r)
 		}
-		f, err := Of(r)
-		if len(f) > 0 {
+		query, err := queryOf(r)
+		if Given(query) || Given(r.PostForm) {
 			err = quorate.Errorf(quorate.Invalid, "%s cannot be narrowed by extra_label or extra_filters[]", r.URL.Path)
 		}
 		if err != nil {

@@ -35,7 +35,7 @@ func (c *confinements) of(t *metasvc.Token) (*seriesfilter.Confinement, error) {
 	if slices.Equal(known.texts, t.Selectors) && known.confinement.Token == t.Name { // the file may change both
 		return known.confinement, nil
 	}
-	confinement, err := seriesfilter.NewConfinement(t.Name, t.Selectors)
+	confinement, err := seriesfilter.StoredConfinement(t.Name, t.Selectors)
 	if err != nil {
 		return nil, refuse(quorate.Forbidden, reasonSelectors, "token %q cannot be used: %w", t.Name, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -131,7 +132,7 @@ func TestATokenOfTheFileLimitsItsSender(t *testing.T) {
 		}
 	}
 	r := request("acme", "Bearer "+fileSecret)
-	rights, err := b.RightsOf(r)
+	rights, err := b.RightsOf(r, querytext.Fixed())
 	require.NoError(t, err)
 	require.Equal(t, Rights{
 		User: "grafana", May: []string{"query", "write"}, Tenants: []string{"acme", "new"}, TenantIDs: []quorate.TenantID{1}, Header: "X-Scope-OrgID",

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -39,8 +40,8 @@ type Rights struct {
 }
 
 // RightsOf returns what the sender of a request may do. Its errors are those of Identify, and of an
-// invalid tenant header or filter.
-func (c *Control) RightsOf(r *http.Request) (Rights, error) {
+// invalid tenant header or filter. The limits apply to the filter.
+func (c *Control) RightsOf(r *http.Request, limits querytext.Limits) (Rights, error) {
 	from, err := c.identify(r)
 	if err != nil {
 		return Rights{}, err
@@ -71,7 +72,7 @@ func (c *Control) RightsOf(r *http.Request) (Rights, error) {
 			return Rights{}, err
 		}
 	}
-	filter, err := c.filterOf(r, from)
+	filter, err := c.filterOf(r, from, limits)
 	if err != nil {
 		return Rights{}, err
 	}
@@ -104,13 +105,13 @@ func (c *Control) offersTenants(r *http.Request, ofToken []string) bool {
 }
 
 // filterOf returns the series to which the sender's token and a proxy confine a request.
-func (c *Control) filterOf(r *http.Request, from sender) (seriesfilter.Filter, error) {
-	filter, err := seriesfilter.Of(r)
+func (c *Control) filterOf(r *http.Request, from sender, limits querytext.Limits) (seriesfilter.Filter, error) {
+	filter, err := seriesfilter.Of(r, limits)
 	if err != nil {
 		return nil, err
 	}
 	if tenant, unnamed := c.config.Tenancy.FromRequest(r); unnamed == nil {
-		policy, err := seriesfilter.PolicyOf(r, tenant)
+		policy, err := seriesfilter.PolicyOf(r, limits, tenant)
 		if err != nil {
 			return nil, err
 		}

@@ -8,10 +8,9 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 // BlockedLimit is the name of the limit for Limits.Blocked.
@@ -51,7 +50,7 @@ type Query struct {
 	Step       time.Duration
 }
 
-// Match returns the first entry that blocks a query, or nil.
+// Match returns the first entry that blocks a query, or nil. The caller has sized the query.
 func (list BlockedQueries) Match(q Query) *BlockedQuery {
 	if len(list) == 0 {
 		return nil
@@ -85,14 +84,10 @@ func (b *BlockedQuery) matchesText(sent, formatted string) bool {
 
 // format returns a query without regard to its spaces, comments, quotes and the order of its matchers.
 func format(query string) string {
-	if expr, err := newParser().ParseExpr(query); err == nil {
+	if expr, err := querytext.Trusted().ParseExpr(query); err == nil {
 		return expr.String()
 	}
 	return strings.TrimSpace(query)
-}
-
-func newParser() parser.Parser {
-	return metricsql.NewParser(parser.Options{EnableExperimentalFunctions: true})
 }
 
 // UnmarshalYAML reads Mimir's list.
@@ -115,7 +110,7 @@ func (b *BlockedQuery) decode(node *yaml.Node) error {
 		if b.regex, err = labels.NewFastRegexMatcher(b.Pattern); err != nil {
 			return fmt.Errorf("pattern: %w", err)
 		}
-	} else if _, err := newParser().ParseExpr(b.Pattern); err != nil && strings.Contains(b.Pattern, ".*") {
+	} else if _, err := querytext.Trusted().ParseExpr(b.Pattern); err != nil && strings.Contains(b.Pattern, ".*") {
 		return fmt.Errorf("the pattern needs regex: true, or must be a query: %w", err)
 	}
 	return nil

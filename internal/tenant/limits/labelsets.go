@@ -11,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/quorate/quorate/internal/query/querytext"
+
 	"github.com/quorate/quorate/internal/base/yamlfile"
 )
 
@@ -92,7 +94,7 @@ func (s *LabelSet) decode(node *yaml.Node) (err error) {
 		if entry.Labels != nil {
 			return errors.New("it has both label_set and selector")
 		}
-		if s.Matchers, err = newParser().ParseMetricSelector(entry.Selector); err != nil {
+		if s.Matchers, err = querytext.Trusted().ParseMetricSelector(entry.Selector); err != nil {
 			return fmt.Errorf("selector: %w", err)
 		}
 	}

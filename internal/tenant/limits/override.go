@@ -16,10 +16,15 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/yamlfile"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
-// maxAliasBytes is how much text the aliases of a value may stand for.
-const maxAliasBytes = 8 << 20
+const (
+	// maxAliasBytes is how much text the aliases of a value may stand for.
+	maxAliasBytes = 8 << 20
+	// maxValueBytes limits a value as it is written, with indentation and comments. Its recorded form has at most a quarter.
+	maxValueBytes = 128 << 10
+)
 
 // Override is the value of one limit, as JSON. An empty value means that there is none.
 type Override struct{ Name, Value string }
@@ -30,6 +35,12 @@ func Parse(name, value string) (Override, error) {
 	known := find(name)
 	if known == nil {
 		return Override{}, errUnknown(name)
+	}
+	if len(value) > maxValueBytes {
+		return Override{}, quorate.Errorf(quorate.Invalid, "%s: the value has %d bytes, over the limit of %d", name, len(value), maxValueBytes)
+	}
+	if err := yamlfile.CheckBody([]byte(value), nil); err != nil {
+		return Override{}, fmt.Errorf("%s: %w", name, err)
 	}
 	root, err := yamlfile.Parse("value", []byte(value), maxAliasBytes)
 	if err != nil {
@@ -46,6 +57,9 @@ func Encode(name string, value *yaml.Node) (Override, error) {
 	known := find(name)
 	if known == nil {
 		return Override{}, errUnknown(name)
+	}
+	if err := querytext.CheckYAML(value); err != nil {
+		return Override{}, fmt.Errorf("%s: %w", name, err)
 	}
 	encoded, err := jsonOf(known.field(new(Limits)), value)
 	if err == nil && encoded != "" {

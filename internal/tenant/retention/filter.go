@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/timetext"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 const (
@@ -48,7 +49,7 @@ func ParseFilter(text string) (Filter, error) {
 	if colon < 0 || err != nil {
 		return Filter{}, quorate.Errorf(quorate.Invalid, `retention filter %#q must end with a colon and a duration with its unit, as in {env="dev"}:7d`, text)
 	}
-	matchers, err := parseSelector(text[:colon])
+	matchers, err := parseSelector(querytext.Fixed().Parser(), text[:colon])
 	if err != nil {
 		return Filter{}, quorate.Errorf(quorate.Invalid, "retention filter %#q: %w", text, err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -26,8 +26,8 @@ type Selectors struct {
 	bytes  int
 }
 
-func parseSelector(text string) ([]*labels.Matcher, error) {
-	matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
+func parseSelector(p parser.Parser, text string) ([]*labels.Matcher, error) {
+	matchers, err := p.ParseMetricSelector(text)
 	switch {
 	case err != nil:
 		return nil, err
@@ -47,7 +47,7 @@ func (s *Selectors) Matchers(selector string) ([]*labels.Matcher, error) {
 	if matchers != nil {
 		return matchers, nil
 	}
-	matchers, err := parseSelector(selector)
+	matchers, err := parseSelector(querytext.Trusted(), selector)
 	if err != nil {
 		return nil, fmt.Errorf("selector %#q of a retention filter: %w", selector, err)
 	}

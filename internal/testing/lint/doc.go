@@ -1,7 +1,7 @@
 // Package lint checks the rules of the source tree that golangci-lint cannot: which package may
-// import which (IMPORTS.md), that pure packages stay pure, that each rule of docs/protocol.md has
-// tests, that docs/metrics.md has all metrics, that the links of the docs lead somewhere, and that
-// docs/README.md links every page.
+// import which (IMPORTS.md), that pure packages stay pure, that texts are sized before they are
+// parsed, that each rule of docs/protocol.md has tests, that docs/metrics.md has all metrics, that the
+// links of the docs lead somewhere, and that docs/README.md links every page.
 //
 // Each check is a function over a [Tree], which is read from any file system. So each has a test
 // with a bad example. The package's tests run all checks over the project, nested modules included.

@@ -20,6 +20,7 @@ var checks = []struct {
 }{
 	{"imports are permitted", lint.Imports},
 	{"pure packages stay pure", lint.Pure},
+	{"texts are sized before they are parsed", lint.Parsers},
 	{"each rule of the protocol has its tests", lint.Protocol},
 	{"links lead somewhere", lint.Links},
 	{"the index has all pages", lint.Index},
@@ -219,6 +220,43 @@ func TestATreeThatCannotBeRead(t *testing.T) {
 				t.Error("want an error, got none")
 			}
 		})
+	}
+}
+
+func TestOnlyListedFilesCallAParser(t *testing.T) {
+	const imports = `package store
+
+import (
+	"regexp"
+
+	"example.org/q/internal/query/querytext"
+	"github.com/prometheus/prometheus/model/labels"
+	promql "github.com/prometheus/prometheus/promql/parser"
+	"go.yaml.in/yaml/v3"
+)
+
+var _ = `
+	for use, want := range map[string]int{
+		"promql.NewParser(options)":                         1,
+		"querytext.Trusted()":                               1,
+		"regexp.Compile":                                    1,
+		"yaml.Unmarshal(text, &v)":                          1,
+		"labels.NewMatcher(kind, name, value)":              1,
+		"labels.NewMatcher(labels.MatchEqual, name, value)": 0,
+		"labels.NewMatcher(kind, name, `.+`)":               0,
+		"regexp.MustCompile(`a+`)":                          0,
+	} {
+		tree, err := lint.Load(fstest.MapFS{
+			"go.mod":              {Data: []byte("module example.org/q\n")},
+			"store/parse.go":      {Data: []byte(imports + use)},
+			"store/parse_test.go": {Data: []byte(imports + use)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := lint.Parsers(tree); len(found) != want {
+			t.Errorf("%s: want %d problems, got %q", use, want, found)
+		}
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
@@ -25,6 +28,8 @@ const (
 	// maxStreams is the maximum number of streams that a node serves at a time. Each has a
 	// request to the leader of every open set, and these share the connections between nodes.
 	maxStreams = 20
+	// maxRegexpBytes limits the regular expressions of a stream, which holds them for as long as it likes.
+	maxRegexpBytes = 128 << 10
 	// repeatEvery is how often the position is repeated while there is nothing new. So both
 	// sides notice a broken connection.
 	repeatEvery = 10 * time.Second
@@ -45,6 +50,8 @@ type Handler struct {
 	// Recheck returns an error if the sender may no longer read the same series.
 	// A stream ends then.
 	Recheck func(r *http.Request) error
+	// Room has the memory for parsing a request's selectors.
+	Room querytext.Room
 	// Count is told which series a stream follows, at its start and then every hour. It may be nil.
 	Count  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
 	Logger *slog.Logger
@@ -99,16 +106,30 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // filterOf returns the series that a request follows.
-func (h *Handler) filterOf(r *http.Request) (seriesfilter.Filter, error) {
-	extra, err := seriesfilter.Of(r)
-	if err != nil {
-		return nil, err
-	}
+func (h *Handler) filterOf(r *http.Request) (filter seriesfilter.Filter, err error) {
 	tenant, err := h.Tenancy.FromRequest(r)
 	if err != nil {
 		return nil, err
 	}
-	policy, err := seriesfilter.PolicyOf(r, tenant)
+	query, size := r.URL.Query(), querytext.Size{Limits: querytext.Fixed()}
+	size.Limits.MaxRegexpBytes = maxRegexpBytes
+	seriesfilter.AddTexts(&size, query, r.Header)
+	size.AddExpressions(selectorsOf(query)...)
+	err = h.Room.Run(r.Context(), tenant, &size, func() (err error) {
+		filter, err = parseFilter(r, tenant, size.Limits)
+		return err
+	})
+	return filter, err
+}
+
+func selectorsOf(query url.Values) []string { return slices.Concat(query["match[]"], query["match"]) }
+
+func parseFilter(r *http.Request, tenant string, limits querytext.Limits) (seriesfilter.Filter, error) {
+	extra, err := seriesfilter.Of(r, limits)
+	if err != nil {
+		return nil, err
+	}
+	policy, err := seriesfilter.PolicyOf(r, limits, tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +143,7 @@ func (h *Handler) filterOf(r *http.Request) (seriesfilter.Filter, error) {
 	if query.Has("start") || query.Has("end") {
 		return nil, quorate.Errorf(quorate.Invalid, "a stream takes a position, not start or end; /api/v1/export reads a time range")
 	}
-	selected, err := seriesfilter.Parse("match[]", append(query["match[]"], query["match"]...))
+	selected, err := seriesfilter.Parse("match[]", selectorsOf(query), limits)
 	return extra.And(selected), err
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httpclient"
 	"github.com/quorate/quorate/internal/base/yamlfile"
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
 // defaultSamplesPerSend is larger than Prometheus' default, since a forwarder sends one request
@@ -55,16 +56,22 @@ func ParseTarget(text string) (*Target, error) {
 }
 
 // ParseNewTarget is ParseTarget for a text that is not stored yet. It also rejects a text with two readings,
-// such as one with the number 2.000 or a second document.
+// such as one with the number 2.000 or a second document, and one that is too costly to parse.
 func ParseNewTarget(text string) (*Target, error) {
-	target, err := ParseTarget(text)
-	if err != nil {
+	if err := yamlfile.CheckBody([]byte(text), nil); err != nil {
 		return nil, err
 	}
 	const name = "forwarder"
 	root, err := yamlfile.Parse(name, []byte(text), maxAliasBytes)
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "%w", err)
+	}
+	if err := querytext.CheckYAML(root); err != nil {
+		return nil, err
+	}
+	target, err := ParseTarget(text)
+	if err != nil {
+		return nil, err
 	}
 	if ambiguous := yamlfile.CheckNumbers[config.RemoteWriteConfig](root); ambiguous != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "%w", ambiguous.In(name))

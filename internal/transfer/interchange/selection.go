@@ -5,10 +5,9 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/query/metricsql"
+	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/transfer/blockmerge"
 )
 
@@ -33,7 +32,7 @@ func (s *Selection) parse() ([][]*labels.Matcher, error) {
 func parseSelectors(texts []string) ([][]*labels.Matcher, error) {
 	all := make([][]*labels.Matcher, len(texts))
 	for i, text := range texts {
-		matchers, err := metricsql.NewParser(parser.Options{}).ParseMetricSelector(text)
+		matchers, err := querytext.Trusted().ParseMetricSelector(text)
 		if err != nil {
 			return nil, fmt.Errorf("selector %q: %w", text, err)
 		}

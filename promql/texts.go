@@ -1,0 +1,106 @@
+package promql
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"time"
+
+	upstream "github.com/prometheus/prometheus/promql"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querytext"
+	"github.com/quorate/quorate/internal/query/seriesfilter"
+)
+
+// A request holds its parsed texts while it waits for the memory of its series. If both came from one budget, requests
+// would wait for each other, and a large one for itself. So texts have a budget of their own, with the same queue.
+
+// textBudget returns the configuration of the memory for texts, which is a quarter of that for queries.
+func textBudget(c EngineConfig) EngineConfig {
+	const part = 4
+	c.MaxMemoryBytes /= part
+	if spare := c.SpareBytes; spare != nil {
+		c.SpareBytes = func() int64 { return spare() / part }
+	}
+	return c
+}
+
+// requestText is what one request or one evaluation of a rule parses, with the memory for that.
+type requestText struct {
+	size    querytext.Size
+	share   share
+	timeout time.Duration
+	// reserved means that the share must be released.
+	reserved bool
+}
+
+// newText returns an empty text. The caller must release it.
+func (a *API) newText(tenant string) *requestText {
+	return &requestText{
+		size:    querytext.Size{Limits: a.TextLimits()},
+		share:   share{of: a.texts, tenant: tenant, limits: unlimited},
+		timeout: a.config.Engine.Timeout,
+	}
+}
+
+// addRequest adds every parameter and header that some endpoint parses, so that no endpoint needs a check of its own.
+func (t *requestText) addRequest(parameters url.Values, header http.Header) {
+	for _, name := range []string{"query", "match[]", "match", "match_target"} {
+		t.size.AddExpressions(parameters[name]...)
+	}
+	for _, name := range []string{"match_pattern", "metric_name_pattern"} {
+		for _, pattern := range parameters[name] {
+			t.size.AddRegexp(pattern)
+		}
+	}
+	seriesfilter.AddTexts(&t.size, parameters, header)
+}
+
+// reserve checks all that was added against the limits, and waits for its memory.
+func (t *requestText) reserve(ctx context.Context) error {
+	if err := t.size.Check(); err != nil || t.size.Bytes() <= unreserved {
+		return err
+	}
+	return t.run(ctx, func(take func(int) error) error { return take(t.size.Bytes()) })
+}
+
+// run runs the work of a querytext.Room. Its memory replaces what was reserved before.
+func (t *requestText) run(ctx context.Context, work func(take func(bytes int) error) error) error {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	t.reserved = true
+	err := t.share.repeat(ctx, func(context.Context) error {
+		t.share.again()
+		needed := int64(0)
+		return work(func(bytes int) error {
+			needed += int64(bytes)
+			if most := t.share.of.mostForOne(); needed > most {
+				return quorate.Errorf(quorate.TooLarge, "parsing the request needs about %d MiB of memory, but the server may use only %d MiB for it: send less text or shorter regular expressions, or raise memory_bytes",
+					needed>>20, most>>20)
+			}
+			return t.share.takeBytes(bytes)
+		})
+	})
+	if _, timedOut := errors.AsType[upstream.ErrQueryTimeout](err); timedOut {
+		return quorate.Errorf(quorate.Unavailable, "other requests take the memory for parsing: %w", err)
+	}
+	return err
+}
+
+func (t *requestText) release() {
+	if t.reserved {
+		t.share.release()
+	}
+}
+
+// Room is the querytext.Room of other endpoints. They share the memory and the queue of the texts of queries.
+func (a *API) Room(ctx context.Context, tenant string, work func(take func(bytes int) error) error) error {
+	text := a.newText(tenant)
+	defer text.release()
+	return text.run(ctx, work)
+}
+
+// TextLimits returns the limits for the expressions and selectors of a request.
+func (a *API) TextLimits() querytext.Limits { return a.config.Limits.text() }
