@@ -258,14 +258,7 @@ func (t *routeTable) watchRoutes() (routes []route) {
 // scoped lets a sender who may not know about the cluster know about its own tenants.
 func (t *routeTable) scoped(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var rights access.Rights
-		size := querytext.Size{Limits: t.handlers.Load().queries.TextLimits()}
-		seriesfilter.AddTexts(&size, r.URL.Query(), r.Header)
-		const anyone = "" // the sender is not known yet
-		err := querytext.Room(t.handlers.room).Run(r.Context(), anyone, &size, func() (err error) {
-			rights, err = t.listeners.access.RightsOf(r, size.Limits)
-			return err
-		})
+		rights, err := t.rightsOf(r)
 		if err != nil {
 			httperror.Refuse(w, err)
 			return
@@ -280,9 +273,21 @@ func (t *routeTable) scoped(next http.Handler) http.Handler {
 	})
 }
 
+// rightsOf returns what the sender may do, when there is memory for parsing the request's filters.
+func (t *routeTable) rightsOf(r *http.Request) (rights access.Rights, err error) {
+	const anyone = "" // the sender is not known yet
+	size := querytext.Size{Limits: t.handlers.Load().queries.TextLimits()}
+	seriesfilter.AddTexts(&size, r.URL.Query(), r.Header)
+	err = querytext.Room(t.handlers.room).Run(r.Context(), anyone, &size, func() (err error) {
+		rights, err = t.listeners.access.RightsOf(r, size.Limits)
+		return err
+	})
+	return rights, err
+}
+
 // serveRights says what the sender may do.
 func (t *routeTable) serveRights(w http.ResponseWriter, r *http.Request) {
-	rights, err := t.listeners.access.RightsOf(r)
+	rights, err := t.rightsOf(r)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return

@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
@@ -16,8 +15,9 @@ import (
 // The tests of package promql have the endpoints of the query API.
 func TestEachRouteSizesItsRegularExpressions(t *testing.T) {
 	t.Parallel()
-	c := startNode(t, testserver.HourlySettings(t.TempDir())).client()
-	status, text := c.Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: time.Now().UnixMilli(), Value: 1})
+	var clock testserver.Clock
+	c := startNodeAt(t, testserver.HourlySettings(t.TempDir()), clock.Now).client()
+	status, text := c.Write(t, "", map[string]string{"__name__": "m"}, prompb.Sample{Timestamp: clock.Now().UnixMilli(), Value: 1})
 	require.Equal(t, http.StatusNoContent, status, text)
 
 	regexp := "(" + strings.Repeat("x", 1000) + "){1000}"

@@ -15,12 +15,17 @@ import (
 
 var goType = regexp.MustCompile(` in type \S+`)
 
+// maxErrors is how many errors of one kind are reported. Each value of a large text may have one.
+const maxErrors = 100
+
+func firstErrors[E any](all []E) []E { return all[:min(len(all), maxErrors)] }
+
 // explain returns an error of the YAML library in the user's words. It adds the first line with an
 // invisible character as a possible cause. That alone is no error, because annotations may have them.
 func explain(text []byte, err error) error {
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	if mistyped := (*yaml.TypeError)(nil); errors.As(err, &mistyped) {
-		message = goType.ReplaceAllString(strings.Join(mistyped.Errors, "\n"), "")
+		message = goType.ReplaceAllString(strings.Join(firstErrors(mistyped.Errors), "\n"), "")
 	}
 	if invisible := yamlfile.CheckInvisible(text); invisible != nil {
 		return fmt.Errorf("%s (%w)", message, invisible)

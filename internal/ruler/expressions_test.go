@@ -41,6 +41,16 @@ func TestANewGroupIsSizedBeforeItIsParsed(t *testing.T) {
 	}
 }
 
+func TestATextWithManyErrorsReportsTheFirst(t *testing.T) {
+	for _, text := range []string{"groups: [%s]", "{name: g, rules: [%s]}"} {
+		for _, element := range []string{"a,", "{},"} {
+			_, err := parseRequest("n", fmt.Appendf(nil, text, strings.Repeat(element, 5000)), anyMemory)
+			require.Error(t, err)
+			require.LessOrEqual(t, strings.Count(err.Error(), "\n"), maxErrors)
+		}
+	}
+}
+
 func TestALongListInARuleNeedsOnlyMemory(t *testing.T) {
 	text := []byte(groupWithExpressions(`up{host=~"` + strings.Repeat("host.+[0-9]|", 4000) + `"}`))
 	_, err := parseRequest("n", text, anyMemory)

@@ -39,7 +39,12 @@ func checkGroups(sections []section) ([]Group, error) {
 			}
 			lines[key] = g.tree.Line
 			text, err := g.text()
-			errs = append(errs, err)
+			if err != nil {
+				errs = append(errs, err)
+			}
+			if len(errs) >= maxErrors {
+				return nil, errors.Join(errs...)
+			}
 			groups = append(groups, Group{Namespace: s.namespace, RuleText: metasvc.RuleText{Name: g.Name, Text: text}, Line: g.tree.Line})
 		}
 	}

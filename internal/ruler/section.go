@@ -133,7 +133,7 @@ func (g ruleGroup) check() (rulefmt.RuleGroup, error) {
 		Groups []rulefmt.RuleGroupNode `yaml:"groups"`
 	}{[]rulefmt.RuleGroupNode{position}}
 	file := rulefmt.RuleGroups{Groups: []rulefmt.RuleGroup{group}}
-	errs := file.Validate(positions, model.UTF8Validation, parserOf(group))
+	errs := firstErrors(file.Validate(positions, model.UTF8Validation, parserOf(group)))
 	for i, err := range errs {
 		errs[i] = g.locate(err)
 	}

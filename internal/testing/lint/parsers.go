@@ -27,7 +27,8 @@ const (
 var regexpCallers = []string{
 	"internal/config/listen.go", "promql/config.go", // http.cors_origin
 	"internal/query/plan/relabel.go", "internal/query/selection/prefixes.go", // parts of a parsed expression
-	"internal/query/patternlint", // accepted settings
+	"internal/query/patternlint",             // accepted settings
+	"internal/ruler/templatelimit/regexp.go", // it has lower limits of its own
 }
 
 var textParsers = []textParser{
@@ -40,7 +41,7 @@ var textParsers = []textParser{
 	{prometheusModule + "storage/remote", []string{"DecodeReadRequest", "FromLabelMatchers"}, "querytext.ParseReadRequest", nil},
 	{prometheusModule + "model/labels", []string{"NewMatcher", "MustNewMatcher", "NewFastRegexMatcher"}, "querytext.Limits.Parser", []string{
 		"internal/query/metricuse/pattern.go", "internal/tenant/limits/blocked.go", "internal/transfer/forward/use.go", "internal/wire/deletion.go", // stored
-		"internal/query/selection/condition.go", // from another node
+		"internal/query/selection/condition.go",                                                                                                          // from another node
 		"internal/query/fanout/overlay.go", "internal/query/lookup/lookup.go", "internal/query/plan/narrow.go", "internal/transfer/interchange/tally.go", // quoted values
 	}},
 	{prometheusModule + "model/relabel", []string{"NewRegexp", "MustNewRegexp"}, "querytext.CheckYAML", nil},

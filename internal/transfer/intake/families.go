@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/internal/transfer/writeproto"
 )
 
@@ -108,8 +109,31 @@ func (f *families) translate() error {
 	return nil
 }
 
-// familyMetrics is the field of a family that has its metrics.
-const familyMetrics = 4
+// familyMetrics is the field of a family that has its metrics, and metricLabels that of a metric with its labels.
+const familyMetrics, metricLabels = 4, 1
+
+// checkMetricSize rejects a field of familyMetrics that would take too much memory to decode.
+func checkMetricSize(field []byte) error {
+	_, _, tag := protowire.ConsumeTag(field)
+	metric, _ := protowire.ConsumeBytes(field[tag:]) // the decoder reports a wrong type
+	for labels, rest := 0, metric; len(rest) > 0; {
+		number, _, size := protowire.ConsumeField(rest)
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		if number == metricLabels {
+			labels++
+		}
+		if labels > writepath.MaxLabels {
+			return writepath.ErrManyLabels
+		}
+		rest = rest[size:]
+	}
+	if len(metric) > maxPart {
+		return fmt.Errorf("a metric has %d bytes, over the limit of %d", len(metric), maxPart)
+	}
+	return nil
+}
 
 // checkFamily rejects what Prometheus' parser would misread: it takes a missing value for 0, and
 // a label __name__ for the name. It decodes one metric at a time, since all may take fifty times
@@ -122,21 +146,32 @@ func checkFamily(encoded []byte) error {
 			if size < 0 {
 				return protowire.ParseError(size)
 			}
-			if metrics == (number == familyMetrics) {
-				family.Metric = nil
-				if err := family.Unmarshal(rest[:size]); err != nil {
-					return err
-				}
-				if metrics {
-					if err := checkMetric(&family, &family.Metric[0]); err != nil {
-						return err
-					}
-				}
+			var err error
+			switch isMetric := number == familyMetrics; {
+			case isMetric && metrics:
+				err = decodeMetric(&family, rest[:size])
+			case !isMetric && !metrics:
+				err = family.Unmarshal(rest[:size])
+			}
+			if err != nil {
+				return err
 			}
 			rest = rest[size:]
 		}
 	}
 	return nil
+}
+
+// decodeMetric decodes and checks a field of familyMetrics, in place of the family's previous one.
+func decodeMetric(family *dto.MetricFamily, field []byte) error {
+	if err := checkMetricSize(field); err != nil {
+		return err
+	}
+	family.Metric = nil
+	if err := family.Unmarshal(field); err != nil {
+		return err
+	}
+	return checkMetric(family, &family.Metric[0])
 }
 
 func checkMetric(of *dto.MetricFamily, m *dto.Metric) error {
