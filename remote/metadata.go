@@ -213,11 +213,19 @@ func checkFamily(family []byte, limits LabelLimits) string {
 
 // metadata returns the entry to store. Help and unit are only read by people, so
 // invalid or long texts are repaired and truncated instead of refused.
-func (i metadataItem) metadata(limits LabelLimits) wire.Metadata {
+func (i metadataItem) metadata(maxBytes int) wire.Metadata {
 	return wire.Metadata{
 		Family: string(i.family), Type: string(i.kind),
-		Unit: readableText(i.unit, limits.MaxValueBytes), Help: readableText(i.help, limits.MaxValueBytes),
+		Unit: readableText(i.unit, maxBytes), Help: readableText(i.help, maxBytes),
 	}
+}
+
+// maxMetadataBytes returns the longest name, help text and unit that the request's tenant may store.
+func (q *request) maxMetadataBytes() int {
+	if q.options == nil || q.options.MaxMetadataBytes == 0 {
+		return q.limits.MaxValueBytes
+	}
+	return min(q.options.MaxMetadataBytes, q.limits.MaxValueBytes)
 }
 
 func readableText(text []byte, limit int) string {
@@ -266,7 +274,11 @@ func (c *metadataCache) selectNew(now time.Time, tenant quorate.TenantID, q *req
 	if now.Sub(c.began) >= c.period || len(c.current) >= c.entries {
 		c.last, c.current, c.began = c.current, make(map[uint64]struct{}, len(c.current)), now
 	}
+	maxBytes := q.maxMetadataBytes()
 	for _, item := range q.metadata.items {
+		if len(item.family) > maxBytes {
+			continue
+		}
 		// The Appender may leave out an entry of a confined token. Others must still be able to store it.
 		key := fold(item.hash^q.hasher.start[0]^q.confinementID(), uint64(tenant)^q.hasher.step[1])
 		if _, known := c.current[key]; known {
@@ -275,7 +287,7 @@ func (c *metadataCache) selectNew(now time.Time, tenant quorate.TenantID, q *req
 		if _, known := c.last[key]; known {
 			continue
 		}
-		q.Metadata = append(q.Metadata, item.metadata(q.limits))
+		q.Metadata = append(q.Metadata, item.metadata(maxBytes))
 		q.metadata.fresh = append(q.metadata.fresh, key)
 	}
 }

@@ -70,6 +70,16 @@ func TestMetadataOfV1IsStoredOnce(t *testing.T) {
 	require.Len(t, a.tenants, 1, "nothing new, nothing to append")
 }
 
+func TestATenantLimitsTheLengthOfMetadata(t *testing.T) {
+	a := &recorder{}
+	h := newTestHandler(t, withOptions(t, "max_metadata_length", "5"), a)
+	req := &prompb.WriteRequest{Metadata: []prompb.MetricMetadata{
+		{MetricFamilyName: "short", Help: "A long text.", Unit: "seconds"}, {MetricFamilyName: "too_long", Help: "Text."},
+	}}
+	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, req)).Code)
+	require.Equal(t, []wire.Metadata{{Family: "short", Type: "unknown", Unit: "secon", Help: "A lon"}}, a.metadata)
+}
+
 func TestMetadataCacheIsBounded(t *testing.T) {
 	c := newMetadataCache(time.Hour, 10)
 	q := testRequest(newHasher())

@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
 
 // Footprint is the memory of a shard's series, without their samples. It grows until the
@@ -12,15 +13,14 @@ type Footprint struct {
 	// IndexBytes are the labels, the postings, the lifetime and the newest sample of each series, and the
 	// metadata.
 	IndexBytes int64
+	// MetadataBytes is the part of the metadata in that.
+	MetadataBytes int64
 	// SealBytes is what Seal needs in addition while it runs.
 	SealBytes int64
 }
 
 // Sizes for Footprint. TestTheFootprintIsWhatTheHeapHolds compares them with the heap.
 const (
-	// familyBytes includes an entry of a map.
-	familyBytes = 144
-
 	// A seal sorts the series. After that, it numbers their labels and builds the postings.
 	sortBytesPerSeries  = 44
 	sealBytesPerSeries  = 12
@@ -54,25 +54,40 @@ func (s *Shard) setFootprint(st *state) {
 func (st *state) footprint() Footprint {
 	size, series := st.table.Size(), int64(st.table.Next())
 	return Footprint{
-		Series:     series,
-		IndexBytes: size.Bytes + size.Pages*lifetimePageBytes + st.metadataBytes,
-		SealBytes:  max(series*sortBytesPerSeries, series*sealBytesPerSeries+size.Postings*sealBytesPerPosting) + size.Labels*sealBytesPerLabel,
+		Series:        series,
+		IndexBytes:    size.Bytes + size.Pages*lifetimePageBytes + st.metadataBytes,
+		MetadataBytes: st.metadataBytes,
+		SealBytes:     max(series*sortBytesPerSeries, series*sealBytesPerSeries+size.Postings*sealBytesPerPosting) + size.Labels*sealBytesPerLabel,
 	}
-}
-
-func metadataBytes(m wire.Metadata) int64 {
-	return familyBytes + int64(len(m.Family)+len(m.Type)+len(m.Unit)+len(m.Help))
 }
 
 // SeriesByTenant adds the number of each tenant's series to sums.
 func (s *Shard) SeriesByTenant(sums map[quorate.TenantID]int64) {
+	s.eachTenant(func(tn *seriestable.Tenant) { sums[tn.ID] += int64(tn.Info.Series) })
+}
+
+// MetadataByTenant adds the memory of each tenant's metadata to sums.
+func (s *Shard) MetadataByTenant(sums map[quorate.TenantID]int64) {
+	s.eachTenant(func(tn *seriestable.Tenant) { sums[tn.ID] += tn.MetadataBytes })
+}
+
+// EachMetadata calls visit with all rows of metadata. Apply waits meanwhile, and visit must not use the shard.
+func (s *Shard) EachMetadata(visit func(quorate.TenantID, wire.Metadata)) {
+	s.eachTenant(func(tn *seriestable.Tenant) {
+		for _, m := range tn.Info.Metadata {
+			visit(tn.ID, m)
+		}
+	})
+}
+
+func (s *Shard) eachTenant(visit func(*seriestable.Tenant)) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil {
 		return
 	}
 	for _, tn := range s.st.table.Tenants() {
-		sums[tn.ID] += int64(tn.Info.Series)
+		visit(tn)
 	}
 }
 

@@ -138,11 +138,14 @@ func (st *state) setMetadata(tn *seriestable.Tenant, m wire.Metadata) bool {
 	if known && old == m {
 		return false
 	}
-	if st.metadataBytes += metadataBytes(m); known {
-		st.metadataBytes -= metadataBytes(old)
+	growth := m.MemoryBytes()
+	if known {
+		growth -= old.MemoryBytes()
 	} else {
 		st.familyNameBytes += int64(len(m.Family))
 	}
+	st.metadataBytes += growth
+	tn.MetadataBytes += growth
 	shared := slices.ContainsFunc(st.views, func(v *View) bool { return v.epoch > tn.MetadataEpoch })
 	switch {
 	case tn.Info.Metadata == nil:

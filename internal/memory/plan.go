@@ -49,6 +49,8 @@ type Shares struct {
 	WriteCaches int64
 	// MetricUse bounds the counts of who reads which metrics.
 	MetricUse int64
+	// Metadata bounds the metadata of all tenants' metrics in one bucket. It is no part of Series.
+	Metadata int64
 	// Alerts bounds the alerts of each tenant.
 	Alerts int64
 	// List is what a list of series may take to remember those that it has sent.
@@ -74,6 +76,7 @@ func SharesOf(limit int64) Shares {
 		SmallSeals:    limit / 32,
 		WriteCaches:   limit / 32,
 		MetricUse:     min(limit/64, MaxMetricUse),
+		Metadata:      limit / 32,
 		Alerts:        limit / 16,
 		List:          limit / 32,
 		RowBuffers:    min(limit/32, maxRowBuffers),

@@ -238,6 +238,14 @@ func (b *Batch) decodeSection(r *reader, s Section) error {
 	return nil
 }
 
+// OnlyMetadata reports whether an encoded batch has metadata and nothing else, without decoding it.
+func OnlyMetadata(data []byte) bool {
+	r := newReader(data)
+	r.Uvarint() // the tenant
+	r.Uvarint() // the bounds version
+	return r.Uvarint() == 0 && Section(r.U8()) == SectionMetadata
+}
+
 // Definitions returns the tenant and the definitions of an encoded batch, and whether the
 // batch has any rows, without decoding them.
 func Definitions(data []byte) (tenant quorate.TenantID, definitions [][]byte, rows bool, err error) {

@@ -19,6 +19,14 @@ type Metadata struct {
 // MetricType returns the type as a Prometheus constant.
 func (m Metadata) MetricType() model.MetricType { return model.MetricType(m.Type) }
 
+// rowBytes is the memory of a row in a set besides its texts, with its entry of a map.
+const rowBytes = 144
+
+// MemoryBytes returns the memory that the row takes in an open set.
+func (m Metadata) MemoryBytes() int64 {
+	return rowBytes + int64(len(m.Family)+len(m.Type)+len(m.Unit)+len(m.Help))
+}
+
 // entryMark separates a family from the hash that distinguishes its entries.
 const entryMark = "\x00"
 

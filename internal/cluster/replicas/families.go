@@ -1,11 +1,26 @@
 package replicas
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster/retry"
 	"github.com/quorate/quorate/internal/wire"
 )
+
+// writeMetadata proposes those metadata of a batch that are within the limits of their tenant.
+func (r *Replica) writeMetadata(ctx context.Context, term uint64, encoded []byte) (*wire.BatchResult, error) {
+	var b wire.Batch
+	if b.Decode(encoded) != nil {
+		return r.proposeWrite(ctx, term, encoded) // Apply judges the batch
+	}
+	if err := r.series.AdmitMetadata(ctx, r.set, term, &r.metadata, r.shard, &b); err != nil {
+		return nil, retry.Mark(fmt.Errorf("set %v: %w", r.set, err))
+	}
+	return r.proposeWrite(ctx, term, b.Append(nil))
+}
 
 // shortFor is how long after a rejection a set counts as being without memory.
 const shortFor = time.Minute

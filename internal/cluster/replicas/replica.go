@@ -44,6 +44,7 @@ type Replica struct {
 	doubted func() bool
 	// series limits the tenants' series. Nil admits all.
 	series   *serieslimit.Keeper
+	metadata serieslimit.MetadataAccount
 	capacity capacity
 	// noMemory is when new series were last rejected for lack of memory, or nil.
 	noMemory atomic.Pointer[time.Time]
@@ -113,6 +114,9 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 		return &wire.BatchResult{Status: wire.BatchSealed}, nil
 	}
 	term := r.leadingTerm()
+	if term != notLeading && r.series != nil && wire.OnlyMetadata(batch) {
+		return r.writeMetadata(ctx, term, batch)
+	}
 	if term != notLeading && r.series != nil {
 		admission, err := r.series.Admit(ctx, r.set, term, limitedShard{r.shard}, batch)
 		if err != nil {

@@ -57,7 +57,7 @@ func (q *request) placeRow(r row) *part {
 		return nil
 	}
 	shard := int(q.routes[r.series].Hash % uint64(len(b.chains)))
-	p := q.partFor(b, shard)
+	p := q.partFor(b, shard, r.section)
 	if p == nil {
 		q.parkShard(b.bucket, shard, r)
 		return nil
@@ -108,7 +108,7 @@ func (q *request) placeKnown(series int32, at uint32) bool {
 		return false
 	}
 	p := chain[len(chain)-1]
-	if route.Set != p.number || !p.hasRoom() {
+	if route.Set != p.number || !p.takes(wire.SectionFloats) {
 		return false
 	}
 	p.batch.Check += wire.RefCheckOf(route.Ref, route.Hash)
@@ -149,7 +149,7 @@ func (q *request) placeMetadata(b *bucketParts, r row) {
 	q.arena = wire.AppendLabel(q.arena, "__name__", m.Family)
 	shard := int(wire.ShardHash(q.id, q.arena[start:]) % uint64(len(b.chains)))
 	q.arena = q.arena[:start]
-	p := q.partFor(b, shard)
+	p := q.partFor(b, shard, r.section)
 	if p == nil {
 		q.parkShard(b.bucket, shard, r)
 		return
@@ -186,9 +186,9 @@ func (q *request) nameIn(p *part, series int32) (wire.RowSeries, bool) {
 }
 
 // partFor returns the part for the next row of a shard, or nil if no set takes the row.
-func (q *request) partFor(b *bucketParts, shard int) *part {
+func (q *request) partFor(b *bucketParts, shard int, of wire.Section) *part {
 	chain := b.chains[shard]
-	if n := len(chain); n > 0 && chain[n-1].hasRoom() {
+	if n := len(chain); n > 0 && chain[n-1].takes(of) {
 		return chain[n-1]
 	}
 	set := b.bucket.Writable(shard)
@@ -203,7 +203,12 @@ func (q *request) partFor(b *bucketParts, shard int) *part {
 	return p
 }
 
-func (p *part) hasRoom() bool { return p.batch.Rows() < maxPartRows && p.bytes < maxPartBytes }
+// takes reports whether a row of a section may be added. Metadata have batches of their own, so that a
+// leader can check their limits without decoding each batch of samples.
+func (p *part) takes(of wire.Section) bool {
+	sameKind := (of == wire.SectionMetadata) == (len(p.batch.Metadata) > 0)
+	return sameKind && p.batch.Rows() < maxPartRows && p.bytes < maxPartBytes
+}
 
 func (q *request) newPart() *part {
 	n := len(q.freeParts)

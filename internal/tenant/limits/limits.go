@@ -33,6 +33,9 @@ type Limits struct {
 	MaxSeriesPerMetric int
 	// LabelSets limit those that match some selectors.
 	LabelSets LabelSets
+	// MaxDescribed is the maximum number of metrics with metadata in a bucket, and MaxMetadataPerMetric
+	// that of different metadata for each. MaxMetadataBytes is the longest name, help text and unit.
+	MaxDescribed, MaxMetadataPerMetric, MaxMetadataBytes int
 	// Limits for a series' labels, which replace those of the server's settings.
 	MaxLabelNames, MaxLabelNameBytes, MaxLabelValueBytes int
 	// FutureBound and PastBound are the maximum distances of a sample's time from the
@@ -97,6 +100,7 @@ func Defaults() Limits {
 	return Limits{
 		Pairs:           Pairs{Enabled: true, ClusterLabel: "cluster", ReplicaLabel: "__replica__", Max: 100, Failover: model.Duration(30 * time.Second)},
 		MinRuleInterval: model.Duration(time.Second), MaxRulesPerGroup: 2000, MaxRuleGroups: 1000,
+		MaxDescribed: 50_000, MaxMetadataPerMetric: 20,
 	}
 }
 
@@ -140,6 +144,9 @@ var all = []limit{
 	{"max_global_series_per_user", "Active series in the whole cluster. A series is active for 20 minutes after its newest sample. Further series are rejected (400); known ones are not. In a bucket's first two minutes, series that ended in the previous half hour may count too.", func(l *Limits) any { return &l.MaxSeries }, false, 0},
 	{"max_global_series_per_metric", "Active series with the same metric name in the whole cluster. Further series are rejected (400). Each set checks its share with a margin, so a small limit can be exceeded by far: 2 sets accept 44 series for a limit of 20, and 10,500 for 10,000.", func(l *Limits) any { return &l.MaxSeriesPerMetric }, false, 0},
 	{LabelSetsLimit, "Active series in the whole cluster for each of up to 32 selectors, such as [one team's](#limit-one-teams-series). Further series are rejected (400).", func(l *Limits) any { return &l.LabelSets }, false, 0},
+	{"max_global_metadata_per_user", "Metrics with [metadata](#metadata) in a bucket; 50,000 by default. Those of further metrics are dropped.", func(l *Limits) any { return &l.MaxDescribed }, false, 0},
+	{"max_global_metadata_per_metric", "Different metadata of one metric in a bucket; 20 by default. Of further ones, only the newest is kept.", func(l *Limits) any { return &l.MaxMetadataPerMetric }, false, 0},
+	{"max_metadata_length", "Bytes of a help text or a unit, which are truncated. The metadata of a longer metric name are dropped. By default, and at most, those of a label's value.", func(l *Limits) any { return &l.MaxMetadataBytes }, false, 0},
 	{"max_label_names_per_series", "Labels of a series (400 above). Replaces `write.max_label_names`.", func(l *Limits) any { return &l.MaxLabelNames }, true, 0},
 	{"max_label_name_length", "Bytes of a label's name (400 above). Replaces `write.max_label_name_bytes`.", func(l *Limits) any { return &l.MaxLabelNameBytes }, true, 0},
 	{"max_label_value_length", "Bytes of a label's value (400 above). Replaces `write.max_label_value_bytes`.", func(l *Limits) any { return &l.MaxLabelValueBytes }, true, 0},

@@ -14,6 +14,9 @@
 // share. Its set rejects it only if the stored series show that the tenant was at its limit at the
 // time of those samples (history, timeline).
 //
+// The metadata of metrics have limits and memory of their own (MetadataAccount). Each set checks
+// its part of them.
+//
 // Nothing of this is stored. A new leader of a set has no share and borrows one. A new
 // leader of the metadata first asks every set for what it uses.
 package serieslimit

@@ -26,6 +26,10 @@ type Keeper struct {
 	Now func() time.Time
 	// Memory keeps the series of all tenants within the memory of the nodes. It may be nil.
 	Memory *Memory
+	// MetadataBytes returns the memory for the metadata of all tenants in one set, or 0 without a limit.
+	MetadataBytes func() int64
+	// Dropped is told of the metadata that are over a limit.
+	Dropped func(Drop)
 
 	metrics metrics
 

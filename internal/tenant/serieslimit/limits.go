@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
-// Limits are a tenant's limits of active series. 0 means none.
+// Limits are a tenant's limits of active series and of metadata. 0 means none.
 type Limits struct {
 	// Series is the maximum in the whole cluster.
 	Series int
@@ -15,6 +15,8 @@ type Limits struct {
 	PerMetric int
 	// LabelSets have the maximums of series that match a selector.
 	LabelSets limits.LabelSets
+	// Described is the maximum of metrics with metadata in a bucket, and MetadataPerMetric that of different ones for each.
+	Described, MetadataPerMetric int
 	// Sets is the number of sets that share the limits.
 	Sets int
 	// Index rises when the limits may have changed.
@@ -49,12 +51,15 @@ func (l Limits) Of(labelSet *limits.LabelSet) int {
 	return labelSet.Limits.MaxSeries
 }
 
-// perMetric returns the maximum of series of a metric in one set. Series are spread by
-// their hash, so that the sets have about equally many. The part has room for five times the
-// standard deviation, so that no set refuses series of a metric below its limit.
-func (l Limits) perMetric() int {
+// perMetric returns the maximum of series of a metric in one set.
+func (l Limits) perMetric() int { return l.spread(l.PerMetric) }
+
+// spread returns one set's part of a limit. Series and metadata are spread by their hash, so
+// that the sets have about equally many. The part has room for five times the standard
+// deviation, so that no set refuses any below the limit.
+func (l Limits) spread(limit int) int {
 	sets := float64(max(l.Sets, 1))
-	mean := float64(l.PerMetric) / sets
+	mean := float64(limit) / sets
 	return int(math.Ceil(mean + 5*math.Sqrt(mean*(1-1/sets))))
 }
 

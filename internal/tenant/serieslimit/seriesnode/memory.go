@@ -30,6 +30,7 @@ type Memory struct {
 	config     Config
 	gate       *serieslimit.Memory
 	routeBytes func() int64
+	dropped    *prometheus.CounterVec
 
 	mu      sync.Mutex
 	largest map[quorate.NodeID]largestTenant
@@ -39,7 +40,10 @@ type Memory struct {
 type largestTenant struct {
 	id     quorate.TenantID
 	series int64
-	at     time.Time // when this node's was found
+	// describer has metadataBytes, unless that is 0: see mostMetadata. Other nodes do not tell it.
+	describer     quorate.TenantID
+	metadataBytes int64
+	at            time.Time // when this node's was found
 }
 
 // Serve answers other nodes from now on. It must be called before any other method. routeBytes
@@ -71,12 +75,15 @@ func (s *Memory) WithLimits(n footprint.Node) footprint.Node {
 	return n
 }
 
-// Usage returns the memory of the series on this node.
+// Usage returns the memory of the series on this node. It includes the metadata that exceed their own share.
 func (s *Memory) Usage() serieslimit.Usage {
 	u := serieslimit.Usage{Limit: s.config.MemoryBytes, RouteBytes: s.routeBytes(), Sets: make(map[quorate.ReplicaSetID]serieslimit.Footprint)}
+	left := bucketsWithMetadata * memory.SharesOf(s.config.MemoryBytes).Metadata
 	for _, r := range s.config.Replicas.Open() {
 		f := r.Shard().Footprint()
-		u.Sets[r.Set()] = serieslimit.Footprint{Series: f.Series, Ended: s.endedIn(r), IndexBytes: f.IndexBytes, SealBytes: f.SealBytes}
+		covered := min(f.MetadataBytes, left)
+		left -= covered
+		u.Sets[r.Set()] = serieslimit.Footprint{Series: f.Series, Ended: s.endedIn(r), IndexBytes: f.IndexBytes - covered, SealBytes: f.SealBytes}
 	}
 	return u
 }
@@ -179,11 +186,14 @@ func hasIndex(set *metasvc.ReplicaSet) bool {
 	return set.State != metasvc.ReplicaSetSealed && set.State != metasvc.ReplicaSetDropping
 }
 
-// Largest describes the tenant with the most series on a node.
+// Largest describes the tenant with the most series on a node, or the one whose metadata take more than all series.
 func (s *Memory) Largest(node quorate.NodeID) string {
-	largest := s.largestOn(node)
+	largest, here := s.largestOn(node), s.largestOn(s.config.Self)
+	if here.metadataBytes > 0 { // all replicas of a set have them
+		return fmt.Sprintf("the metadata of tenant %q take %d MiB", s.nameOf(here.describer), here.metadataBytes>>20)
+	}
 	if largest.series == 0 { // it was last heard when it was empty, and has this node's series by now
-		largest = s.largestOn(s.config.Self)
+		largest = here
 	}
 	return fmt.Sprintf("tenant %q has the most series there (%d)", s.nameOf(largest.id), largest.series)
 }
@@ -211,6 +221,7 @@ func (s *Memory) largestOn(node quorate.NodeID) largestTenant {
 			largest.id, largest.series = id, series
 		}
 	}
+	largest.describer, largest.metadataBytes = s.mostMetadata()
 	s.largest[node] = largest
 	return largest
 }
@@ -222,7 +233,10 @@ func (s *Memory) Report() problems.SeriesMemory {
 	}
 	largest := s.largestOn(s.config.Self)
 	r := problems.SeriesMemory{Need: s.gate.Need(), Share: memory.SharesOf(s.config.MemoryBytes).Series, LargestSeries: largest.series}
-	if largest.series > 0 {
+	switch {
+	case largest.metadataBytes > 0:
+		r.Largest, r.LargestSeries, r.LargestMetadata = s.nameOf(largest.describer), 0, largest.metadataBytes
+	case largest.series > 0:
 		r.Largest = s.nameOf(largest.id)
 	}
 	return r
@@ -242,6 +256,7 @@ func (s *Memory) Describe(to chan<- *prometheus.Desc) {
 	to <- seriesHeldBytes
 	to <- seriesNeedBytes
 	to <- seriesShareBytes
+	s.dropped.Describe(to)
 }
 
 // Collect sends the metrics.
@@ -253,4 +268,5 @@ func (s *Memory) Collect(to chan<- prometheus.Metric) {
 		share = float64(memory.SharesOf(s.config.MemoryBytes).Series)
 	}
 	to <- instruments.Constant(seriesShareBytes, prometheus.GaugeValue, share)
+	s.dropped.Collect(to)
 }

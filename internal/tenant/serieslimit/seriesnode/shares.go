@@ -50,10 +50,10 @@ type shares struct {
 // New returns the keeper for the node's replicas, the memory of their series, and those of tenants. From
 // now on, the node lends shares to others and gives its own back.
 func New(c Config) (*serieslimit.Keeper, *Memory, Tenants) {
-	memory := &Memory{config: c, largest: make(map[quorate.NodeID]largestTenant)}
+	memory := &Memory{config: c, largest: make(map[quorate.NodeID]largestTenant), dropped: newDroppedMetadata()}
 	memory.gate = serieslimit.NewMemory(c.Self, memory)
 	s := &shares{config: c}
-	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: c.Now, Memory: memory.gate}
+	s.keeper = &serieslimit.Keeper{Limits: s.limits, Borrow: s.borrow, Now: c.Now, Memory: memory.gate, MetadataBytes: memory.metadataBytes, Dropped: memory.noteDrop}
 	s.keeper.CutOff = func() bool { return !c.Meta.Client.MapCurrent() }
 	s.lender = &serieslimit.Lender{Sets: s.sets, Return: s.takeBack, Now: c.Now}
 	nodeproto.MethodSeriesBorrow.Handle(c.Port, func(ctx context.Context, _ quorate.NodeID, r *nodeproto.BorrowRequest) (*nodeproto.BorrowResponse, error) {
@@ -174,6 +174,7 @@ func (s *shares) current(ctx context.Context, tenant quorate.TenantID) (of serie
 		sets = bucket.SetIDs
 	}
 	of = serieslimit.Limits{Series: l.MaxSeries, PerMetric: l.MaxSeriesPerMetric, Sets: len(sets), Index: max(t.ModIndex, m.Cluster.ModIndex)}
+	of.Described, of.MetadataPerMetric = l.MaxDescribed, l.MaxMetadataPerMetric
 	if m.Format() >= labelSetsFormat {
 		of.LabelSets = l.LabelSets
 	}
