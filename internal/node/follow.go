@@ -48,7 +48,7 @@ func (n *Node) openFollowing() (err error) {
 	if err != nil {
 		return fmt.Errorf("forwarders: %w", err)
 	}
-	n.rules = &ruleService{settings: &n.settings, live: n.live, self: n.member.identity.Node, port: n.member.port, meta: n.meta, handlers: n.handlers, status: n.status}
+	n.rules = &ruleService{settings: &n.settings, live: n.live, self: n.member.identity.Node, port: n.member.port, meta: n.meta, handlers: n.handlers, status: n.status, limits: n.limits}
 	return n.rules.open(n.data.Reader, n.options)
 }
 

@@ -51,7 +51,6 @@ type ruleService struct {
 
 // open makes the ruler and the loader of files. They run when the handlers are built.
 func (s *ruleService) open(samples promql.Queryable, o Options) (err error) {
-	s.limits = &tenantLimits{client: s.meta.Client}
 	s.backlog = s.newBacklogWatcher(o)
 	if s.ruler, err = s.newRuler(samples, o); err != nil {
 		return fmt.Errorf("rules: %w", err)
