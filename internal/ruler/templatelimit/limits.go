@@ -19,8 +19,8 @@ const (
 	maxSteps = 1_000_000
 	// maxDepth bounds the stack: nested blocks and parentheses, in all templates that call each other.
 	maxDepth = 1000
-	// maxRegexpSize bounds a regular expression's text, and its size with all repetitions expanded.
-	maxRegexpSize = 16 << 10
+	// maxRegexpBytes is for one regular expression, counted as in a query.
+	maxRegexpBytes = 32 << 10
 )
 
 // The limits of a trial: all templates of a rule for all its alerts.

@@ -2,12 +2,13 @@ package templatelimit
 
 import (
 	"regexp"
-	"regexp/syntax"
 	"strings"
+
+	"github.com/quorate/quorate/internal/query/querytext"
 )
 
-// instructionBytes is about the memory of an instruction of a regular expression while it is compiled.
-const instructionBytes = 256
+// positionBytes is the memory of a position in a text.
+const positionBytes = 8
 
 func (x *expansion) match(pattern, text string) (bool, error) {
 	re, _, err := x.compile(pattern, text)
@@ -33,38 +34,22 @@ func (x *expansion) replaceAll(pattern, replacement, text string) (string, error
 
 // compile compiles a regular expression, and counts one search in a text. It returns the steps of a search.
 func (x *expansion) compile(pattern, text string) (re *regexp.Regexp, search int, err error) {
-	instructions := len(pattern)
-	if instructions <= maxRegexpSize {
-		if err := x.expect(instructions * instructionBytes); err != nil {
-			return nil, 0, err
-		}
-		parsed, err := syntax.Parse(pattern, syntax.Perl)
-		if err != nil {
-			return nil, 0, err
-		}
-		instructions = unrolled(parsed) * (1 + parsed.MaxCap()/8) // a search keeps all groups for each instruction
-	}
-	if instructions > maxRegexpSize {
-		return nil, 0, x.fail(exceeded("the regular expression %.50q has a size of %d, over the limit of %d", pattern, instructions, maxRegexpSize))
-	}
-	search = 1 + instructions*len(text)/bytesPerStep
-	if err := x.work(instructions + search); err != nil {
+	s := querytext.Size{Limits: querytext.Limits{MaxRegexpBytes: maxRegexpBytes}}
+	s.AddRegexp(pattern)
+	if err := x.fail(s.Check()); err != nil {
 		return nil, 0, err
 	}
-	re, err = regexp.Compile(pattern)
-	return re, search, err
-}
-
-func unrolled(re *syntax.Regexp) int {
-	size := 0
-	if re.Op == syntax.OpLiteral || re.Op == syntax.OpCharClass {
-		size = len(re.Rune)
+	if err := x.expect(s.Bytes()); err != nil {
+		return nil, 0, err
 	}
-	for _, sub := range re.Sub {
-		size += unrolled(sub)
+	if re, err = regexp.Compile(pattern); err != nil {
+		return nil, 0, err
 	}
-	if re.Op == syntax.OpRepeat {
-		size *= max(re.Min, re.Max, 1)
+	// A search may keep the positions of all groups for each instruction.
+	instructions, positions := s.RegexpBytes(), 2*re.NumSubexp()
+	if err := x.expect(instructions * positions * positionBytes); err != nil {
+		return nil, 0, err
 	}
-	return max(size, 1)
+	search = 1 + instructions*(1+positions/bytesPerStep)*len(text)/bytesPerStep
+	return re, search, x.work(instructions + search)
 }

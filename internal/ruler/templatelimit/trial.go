@@ -130,8 +130,8 @@ func (t *Trial) prepare(ctx context.Context, f *field, text string) (err error) 
 	}
 	// This also keeps a template from calling the functions that count.
 	if invalid := t.expander(ctx, variables+text, nil, nil).ParseTest(); invalid != nil {
-		f.fixedBytes = len(invalid.Error())
-		return nil //nolint:nilerr // the alerts get the error as their text
+		f.fixedBytes = len(invalid.Error()) // the alerts get the error as their text
+		return nil
 	}
 	if f.counting, err = countingCopy(t.templateName(), variables+text); err != nil {
 		return err

@@ -139,6 +139,7 @@ func TestATemplateOverALimitIsTheErrorOfItsRule(t *testing.T) {
 		"replacements":             {large + `{{ reReplaceAll "" $x (printf "%5000s" "") }}`, "builds"},
 		"references":               {large + `{{ reReplaceAll ".+" "` + strings.Repeat("$0", 10_000) + `" $x }}`, "builds"},
 		"large regexp":             {`{{ match "` + strings.Repeat("a{1000}", 1000) + `" "" }}`, "regular expression"},
+		"many groups":              {`{{ match "` + strings.Repeat("(a?)", 3000) + `" "a" }}`, "builds"},
 		"long search":              {large + `{{ match " {1000}x" $x }}`, "steps"},
 		"search for each match":    {large + `{{ reReplaceAll " *x| " "" $x }}`, "steps"},
 		"many queries":             {`{{ range 100000 }}{{ $_ := query (print "0 " .) }}{{ end }}`, "steps"},
@@ -165,7 +166,7 @@ func TestATemplateOverALimitIsTheErrorOfItsRule(t *testing.T) {
 }
 
 func TestTheStepsOfAllAlertsCountTogether(t *testing.T) {
-	_, err := evaluate(t, NewShare(1<<30).Account(), ruleWith(`{{ match "^a{1000}" (printf "%50000s" "") }}`), series(100))
+	_, err := evaluate(t, NewShare(1<<30).Account(), ruleWith(`{{ match "^a{1000}" (printf "%25000s" "") }}`), series(100))
 	require.ErrorContains(t, err, "for all its alerts")
 }
 
