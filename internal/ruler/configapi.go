@@ -142,14 +142,15 @@ func (a *configAPI) set(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var commands []metasvc.SetRules
-	err = a.room(r.Context(), name, func(take func(int) error) (err error) {
+	ctx := r.Context()
+	err = a.room(ctx, name, func(take func(int) error) (err error) {
 		if commands, err = parseRequest(r.PathValue("namespace"), text, take); err != nil {
 			return err
 		}
-		return a.checkPermitted(r.Context(), name, commands)
+		return a.checkPermitted(ctx, name, commands)
 	})
 	if err == nil {
-		err = a.store(r.Context(), name, commands)
+		err = a.store(ctx, name, commands)
 	}
 	if err != nil {
 		refuse(w, err)
