@@ -163,7 +163,9 @@ alerting:
   alertmanagers:
   - dns_sd_configs: [{names: [alertmanager.test], type: A, port: 9093}]
 `)
-	mustPost(t, s.url("/config/v1/rules/watched.yml"), failingRules)
+	if status, text := s.within(t, testwait.Deadline, http.MethodPost, "/config/v1/rules/watched.yml", []byte(failingRules)); status/100 != 2 {
+		t.Fatalf("the rules are answered %d %s", status, text)
+	}
 	testwait.For(t, "an alert of the tenant", func() bool { return am.firing(t, "tenant")["pear"].Labels != nil })
 	if _, text := s.within(t, testwait.Deadline, http.MethodGet, "/api/v1/alertmanagers", nil); !strings.Contains(text, am.address) {
 		t.Errorf("the Alertmanagers are %s", text)

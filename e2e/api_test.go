@@ -47,14 +47,13 @@ func get(t *testing.T, base, path string, params url.Values) (status int, body [
 	return do(t, req)
 }
 
-// postText sends a body for tenant pear.
+// postText sends a body without a tenant, as get does.
 func postText(t *testing.T, url, body string) (status int, text []byte) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Header.Set("X-Scope-OrgID", "pear")
 	return do(t, req)
 }
 

@@ -97,7 +97,7 @@ func TestOldDaysHoldUpNoFreshSamples(t *testing.T) {
 	if soaking() && q.behind > mostBehind {
 		t.Errorf("fresh samples fell behind by %v, of at most %v", q.behind, mostBehind)
 	}
-	if _, body := s.ask(t, "/api/v1/query", params("query", "count_over_time(old[500d])")); !strings.Contains(body, fmt.Sprintf(`"%d"]`, days)) {
+	if _, body := get(t, s.url(""), "/api/v1/query", params("query", "count_over_time(old[500d])")); !strings.Contains(string(body), fmt.Sprintf(`"%d"]`, days)) {
 		t.Errorf("of %d old samples the server has: %s", days, body)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testport"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
@@ -33,7 +34,7 @@ func TestAVmalertWithDefaultSettings(t *testing.T) {
 	}
 	// vmalert asks for the samples of half a minute ago.
 	body := write1(t, sample1(time.Now().Add(-time.Minute), "__name__", "room_celsius", "room", "2.01"))
-	if status, text := (request{body: body}).post(t, s); status/100 != 2 {
+	if status, text := (request{body: body, tenants: []string{quorate.AnonymousTenant}}).post(t, s); status/100 != 2 {
 		t.Fatalf("status %d: %s", status, text)
 	}
 	binary, address := buildVmalert(t), testport.FreeAddress(t)
