@@ -19,7 +19,7 @@ before(async () => { browser = await launch(); });
 after(() => browser?.close());
 
 /** paged starts a server below a path of a proxy, which is its Alertmanager too, and returns its first alert. */
-async function paged(t, settings) {
+async function paged(t, settings, named = { 'X-Scope-OrgID': tenant }) {
   let server;
   let alert;
   const proxy = createServer(async (asked, answer) => {
@@ -44,7 +44,7 @@ async function paged(t, settings) {
     return text;
   };
   const token = async (name, scopes) => JSON.parse(await post(`${server.admin}api/v1/admin/tokens/create?name=${name}&scopes=${scopes}&all_tenants=true`)).data.secret;
-  const headers = { 'X-Scope-OrgID': tenant, Authorization: 'Bearer ' + await token('operator', 'write,admin') };
+  const headers = { ...named, Authorization: 'Bearer ' + await token('operator', 'write,admin') };
   await post(server.base + 'api/v1/import/prometheus', selector + ' 4710', headers);
   const rules = [{ alert: 'Flood', expr, annotations: { table: `{{ $externalURL }}{{ tableLink ${JSON.stringify(expr)} }}` } }];
   await post(server.base + 'config/v1/rules/tides', JSON.stringify({ name: 'tides', interval: '1s', query_offset: '0s', rules }), headers);
@@ -60,9 +60,14 @@ async function showsTheAlert(page, of) {
   assert.deepEqual(await page.locator('header select').evaluateAll(all => all.map(select => select.value)), of ? [of] : []);
 }
 
-test('without multi-tenancy, the link runs the expression', async t => {
-  const { alert } = await paged(t, '');
+test('without named tenants, the link runs the expression', async t => {
+  const { alert } = await paged(t, '', {});
   await visit(browser, alert.generatorURL, page => showsTheAlert(page));
+});
+
+test("the link has the alert's tenant where the header is optional", async t => {
+  const { alert } = await paged(t, '');
+  await visit(browser, alert.generatorURL, page => showsTheAlert(page, tenant));
 });
 
 test("the links have the alert's tenant, whichever was chosen before", async t => {
