@@ -277,14 +277,17 @@ func (c *metadataCache) selectNew(now time.Time, tenant quorate.TenantID, q *req
 	maxBytes := q.maxMetadataBytes()
 	for _, item := range q.metadata.items {
 		if len(item.family) > maxBytes {
+			q.refusals.omit(refusedMetadata, func() string {
+				return fmt.Sprintf("metadata of family %s: name has %d bytes, over the limit max_metadata_length of %d", quoteShort(item.family), len(item.family), maxBytes)
+			})
 			continue
 		}
 		// The Appender may leave out an entry of a confined token. Others must still be able to store it.
 		key := fold(item.hash^q.hasher.start[0]^q.confinementID(), uint64(tenant)^q.hasher.step[1])
-		if _, known := c.current[key]; known {
+		if c.hasLocked(key) {
 			continue
 		}
-		if _, known := c.last[key]; known {
+		if q.Import == wire.NoImport && c.hasLocked(perhapsDropped(key)) {
 			continue
 		}
 		q.Metadata = append(q.Metadata, item.metadata(maxBytes))
@@ -292,15 +295,30 @@ func (c *metadataCache) selectNew(now time.Time, tenant quorate.TenantID, q *req
 	}
 }
 
+func (c *metadataCache) hasLocked(key uint64) bool {
+	_, known := c.current[key]
+	if !known {
+		_, known = c.last[key]
+	}
+	return known
+}
+
+// perhapsDropped returns the key for an entry of a request that has exceeded a limit of metadata. A live sender
+// does not offer it to the sets with each request. An import does, because it must learn whether it is stored.
+func perhapsDropped(key uint64) uint64 { return ^key }
+
 // stored records that the entries selected by selectNew were stored, unless the Appender has taken them
 // out of the request.
-func (c *metadataCache) stored(q *request) {
+func (c *metadataCache) stored(q *request, result wire.WriteResult) {
 	if len(q.metadata.fresh) == 0 || len(q.Metadata) == 0 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, key := range q.metadata.fresh {
+		if result.DroppedMetadata > 0 {
+			key = perhapsDropped(key)
+		}
 		c.current[key] = struct{}{}
 	}
 }

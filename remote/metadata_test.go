@@ -76,8 +76,38 @@ func TestATenantLimitsTheLengthOfMetadata(t *testing.T) {
 	req := &prompb.WriteRequest{Metadata: []prompb.MetricMetadata{
 		{MetricFamilyName: "short", Help: "A long text.", Unit: "seconds"}, {MetricFamilyName: "too_long", Help: "Text."},
 	}}
-	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, req)).Code)
+	const says = `metadata of family "too_long": name has 8 bytes, over the limit max_metadata_length of 5`
+	w := post(h, typeV1, pack(t, req))
+	require.Equal(t, http.StatusNoContent, w.Code)
+	require.Contains(t, w.Header().Get(headerWarning), says)
 	require.Equal(t, []wire.Metadata{{Family: "short", Type: "unknown", Unit: "secon", Help: "A lon"}}, a.metadata)
+
+	w = post(h, typeV1, pack(t, req), quorate.ImportHeader, "1")
+	require.Equal(t, http.StatusBadRequest, w.Code)
+	require.Contains(t, w.Body.String(), says)
+}
+
+func TestMetadataOverALimitFailEachImportAndNoLiveWrite(t *testing.T) {
+	const says = `metadata of family "m": over a limit`
+	a := &recorder{omitted: wire.WriteResult{DroppedMetadata: 1, FirstMetadata: says}}
+	h := newTestHandler(t, Config{}, a)
+	body := pack(t, &prompb.WriteRequest{Metadata: []prompb.MetricMetadata{{MetricFamilyName: "m"}}})
+	w := post(h, typeV1, body)
+	require.Equal(t, http.StatusNoContent, w.Code)
+	require.Equal(t, says+" (first of 1 left out; no samples were lost)", w.Header().Get(headerWarning))
+	require.Equal(t, http.StatusNoContent, post(h, typeV1, body).Code)
+	require.Len(t, a.metadata, 1, "a live sender's repetitions do not reach the sets")
+
+	for range 2 {
+		w = post(h, typeV1, body, quorate.ImportHeader, "1")
+		require.Equal(t, http.StatusBadRequest, w.Code)
+		require.Contains(t, w.Body.String(), says)
+	}
+	a.omitted = wire.WriteResult{} // the limit is raised
+	for range 2 {
+		require.Equal(t, http.StatusNoContent, post(h, typeV1, body, quorate.ImportHeader, "1").Code)
+	}
+	require.Len(t, a.metadata, 4, "an import does not repeat what is stored")
 }
 
 func TestMetadataCacheIsBounded(t *testing.T) {
@@ -89,7 +119,7 @@ func TestMetadataCacheIsBounded(t *testing.T) {
 		q.metadata.items = append(q.metadata.items, metadataItem{family: []byte("m"), hash: uint64(i) << 20})
 		c.selectNew(now, 1, q)
 		require.Len(t, q.Metadata, 1)
-		c.stored(q)
+		c.stored(q, wire.WriteResult{})
 		require.LessOrEqual(t, len(c.current)+len(c.last), 20)
 	}
 }

@@ -60,11 +60,11 @@ func (r *refusals) count(result wire.WriteResult) int {
 // warn names the first thing that this package or the Appender left out without an
 // error, and counts all. It is empty if there is none.
 func warn(result wire.WriteResult, r *refusals) string {
-	first := cmp.Or(r.omitted.first, result.FirstExemplar)
+	first := cmp.Or(r.omitted.first, result.FirstExemplar, result.FirstMetadata)
 	if first == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s (first of %d left out; no samples were lost)", first, r.omitted.rows+result.RefusedExemplars)
+	return fmt.Sprintf("%s (first of %d left out; no samples were lost)", first, r.omitted.rows+result.RefusedExemplars+result.DroppedMetadata)
 }
 
 // warnOfConflicts names the late samples whose time already has another value. They are no error, because the

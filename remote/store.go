@@ -99,7 +99,7 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	if err != nil && kindOf(err) != quorate.Invalid {
 		return result, err
 	}
-	h.metadata.stored(q)
+	h.metadata.stored(q, result)
 	if len(q.claims.withheld) == 0 {
 		return result, err
 	}

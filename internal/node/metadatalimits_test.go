@@ -15,7 +15,8 @@ import (
 )
 
 // sendMetadata sends a sample and a help text for each of some metrics, and returns how many metrics of the tenant have metadata.
-func sendMetadata(t *testing.T, s testserver.Server, tenant string, metrics int, help string) int {
+// Unless failure is empty, the import must fail with that text.
+func sendMetadata(t *testing.T, s testserver.Server, tenant string, metrics int, help, failure string) int {
 	t.Helper()
 	var text strings.Builder
 	for i := range metrics {
@@ -24,7 +25,12 @@ func sendMetadata(t *testing.T, s testserver.Server, tenant string, metrics int,
 	status, answer := testserver.Ask(t, "an import", func() (int, string) {
 		return s.Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(text.String()), "X-Scope-OrgID", tenant)
 	})
-	require.Equal(t, http.StatusNoContent, status, answer)
+	if failure == "" {
+		require.Equal(t, http.StatusNoContent, status, answer)
+	} else {
+		require.Equal(t, http.StatusBadRequest, status, answer)
+		require.Contains(t, answer, failure)
+	}
 	status, answer = testserver.Ask(t, "the metadata", func() (int, string) {
 		return s.Request(t, http.MethodGet, "/api/v1/metadata", nil, "X-Scope-OrgID", tenant)
 	})
@@ -40,13 +46,17 @@ func TestMetadataStayWithinTheLimitsOfTheirTenant(t *testing.T) {
 	s.MemoryBytes, s.Buckets.Shards = 128*config.MiB, 1
 	n := startNode(t, s)
 	server := n.client()
-	require.Equal(t, 1, sendMetadata(t, server, "few", 1, "Help."))
+	require.Equal(t, 1, sendMetadata(t, server, "few", 1, "Help.", ""))
 	server.Operate(t, http.MethodPost, "tenants/limits?tenant=few&limit=max_global_metadata_per_user=10", nil)
-	require.Equal(t, 10, sendMetadata(t, server, "few", 50, "Help."))
+	for range 2 {
+		const failure = `metadata of family "m10": the tenant is over its limit max_global_metadata_per_user of 10 (first of 40 left out`
+		require.Equal(t, 10, sendMetadata(t, server, "few", 50, "Help.", failure))
+	}
+	require.Len(t, server.Query(t, "few", `{__name__=~"m.+"}`, testserver.Now().UnixMilli()), 50)
 
-	require.Less(t, sendMetadata(t, server, "noisy", 1000, strings.Repeat("x", 4000)), 500)
+	require.Less(t, sendMetadata(t, server, "noisy", 1000, strings.Repeat("x", 4000), "no memory for further metadata"), 500)
 	share := memory.SharesOf(int64(s.MemoryBytes)).Metadata
 	require.Less(t, n.series.Held(), share)
 	require.Less(t, n.series.Need(), share/2, "metadata within their share take nothing from the series")
-	require.Equal(t, 500, sendMetadata(t, server, "quiet", 500, "Help."))
+	require.Equal(t, 500, sendMetadata(t, server, "quiet", 500, "Help.", ""))
 }

@@ -561,9 +561,12 @@ type BatchResult struct {
 	LateConflicts uint32 `protobuf:"varint,31,opt,name=late_conflicts,json=lateConflicts,proto3" json:"late_conflicts,omitempty"`
 	LateConflict  uint32 `protobuf:"varint,32,opt,name=late_conflict,json=lateConflict,proto3" json:"late_conflict,omitempty"`
 	// Samples of which the leader has not looked that up.
-	Unchecked     uint32 `protobuf:"varint,33,opt,name=unchecked,proto3" json:"unchecked,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unchecked uint32 `protobuf:"varint,33,opt,name=unchecked,proto3" json:"unchecked,omitempty"`
+	// The positions of the rows of metadata that the leader has dropped, and the limit that the first exceeds.
+	DroppedMetadata []uint32 `protobuf:"varint,40,rep,packed,name=dropped_metadata,json=droppedMetadata,proto3" json:"dropped_metadata,omitempty"`
+	MetadataLimit   string   `protobuf:"bytes,41,opt,name=metadata_limit,json=metadataLimit,proto3" json:"metadata_limit,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *BatchResult) Reset() {
@@ -736,6 +739,20 @@ func (x *BatchResult) GetUnchecked() uint32 {
 	return 0
 }
 
+func (x *BatchResult) GetDroppedMetadata() []uint32 {
+	if x != nil {
+		return x.DroppedMetadata
+	}
+	return nil
+}
+
+func (x *BatchResult) GetMetadataLimit() string {
+	if x != nil {
+		return x.MetadataLimit
+	}
+	return ""
+}
+
 // RefusedRow names a row of a batch.
 type RefusedRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -887,7 +904,7 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"\aRefusal\x12,\n" +
 	"\x05error\x18\x01 \x01(\v2\x16.quorate.node.v1.ErrorR\x05error\x12\x1c\n" +
 	"\tretriable\x18\x02 \x01(\bR\tretriable\x12/\n" +
-	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xa4\x06\n" +
+	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xf6\x06\n" +
 	"\vBatchResult\x12;\n" +
 	"\x06status\x18\x01 \x01(\x0e2#.quorate.node.v1.BatchResult.StatusR\x06status\x12%\n" +
 	"\x0ebounds_version\x18\x02 \x01(\x04R\rboundsVersion\x12\x16\n" +
@@ -915,7 +932,9 @@ const file_internal_nodeproto_set_proto_rawDesc = "" +
 	"lateCopies\x12%\n" +
 	"\x0elate_conflicts\x18\x1f \x01(\rR\rlateConflicts\x12#\n" +
 	"\rlate_conflict\x18  \x01(\rR\flateConflict\x12\x1c\n" +
-	"\tunchecked\x18! \x01(\rR\tunchecked\"e\n" +
+	"\tunchecked\x18! \x01(\rR\tunchecked\x12)\n" +
+	"\x10dropped_metadata\x18( \x03(\rR\x0fdroppedMetadata\x12%\n" +
+	"\x0emetadata_limit\x18) \x01(\tR\rmetadataLimit\"e\n" +
 	"\x06Status\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\v\n" +
 	"\aAPPLIED\x10\x01\x12\x0f\n" +

@@ -158,6 +158,10 @@ type WriteResult struct {
 	// of them and the violated rule.
 	RefusedExemplars int
 	FirstExemplar    string
+	// DroppedMetadata counts the metadata that are over a limit, which is no error either.
+	// FirstMetadata names one of them and its limit.
+	DroppedMetadata int
+	FirstMetadata   string
 }
 
 // Add adds the result of another part of the same write request.
@@ -170,5 +174,9 @@ func (r *WriteResult) Add(other WriteResult) {
 	r.RefusedExemplars += other.RefusedExemplars
 	if r.FirstExemplar == "" {
 		r.FirstExemplar = other.FirstExemplar
+	}
+	r.DroppedMetadata += other.DroppedMetadata
+	if r.FirstMetadata == "" {
+		r.FirstMetadata = other.FirstMetadata
 	}
 }

@@ -121,4 +121,14 @@ type BatchResult struct {
 	NoMemory string
 	// MemoryComes means that sets are being sealed, and that this will make room for Excess.
 	MemoryComes bool
+	// Dropped are the metadata that the leader has not proposed.
+	Dropped DroppedMetadata
+}
+
+// DroppedMetadata are the rows of a batch's metadata that are over a limit.
+type DroppedMetadata struct {
+	// Rows has their positions in the section, in order.
+	Rows []int
+	// Why names the limit that the first exceeds.
+	Why string
 }

@@ -131,11 +131,11 @@ func (r *Replica) Write(ctx context.Context, batch []byte) (*wire.BatchResult, e
 				LabelSet: admission.LabelSet, NoMemory: admission.NoMemory, MemoryComes: admission.MemoryComes,
 			}, nil
 		}
-		result, err := r.proposeWrite(ctx, term, batch)
+		result, err := r.proposeWrite(ctx, term, r.withoutNewFamilies(batch))
 		admission.Done(err == nil && result.Status == wire.BatchApplied)
 		return result, err
 	}
-	return r.proposeWrite(ctx, term, batch)
+	return r.proposeWrite(ctx, term, r.withoutNewFamilies(batch))
 }
 
 // notLeading is a term in which nobody leads, so that the group refuses its commands.
@@ -158,7 +158,7 @@ func (r *Replica) proposeWrite(ctx context.Context, term uint64, batch []byte) (
 			return rejected, nil
 		}
 	}
-	return propose[*wire.BatchResult](ctx, r, term, wire.KindWrite, r.withoutNewFamilies(batch))
+	return propose[*wire.BatchResult](ctx, r, term, wire.KindWrite, batch)
 }
 
 // Delete proposes one encoded wire.Deletion and returns the result of Apply. This

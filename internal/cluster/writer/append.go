@@ -137,6 +137,11 @@ func (p *part) check() error {
 			return fmt.Errorf("set %v refuses series %d of %d", p.set, i, len(p.defined))
 		}
 	}
+	for _, i := range p.result.Dropped.Rows {
+		if i >= len(p.batch.Metadata) {
+			return fmt.Errorf("set %v drops metadata %d of %d", p.set, i, len(p.batch.Metadata))
+		}
+	}
 	if p.result.Status == wire.BatchTooManySeries && len(p.result.Excess) == 0 && p.result.NoMemory == "" {
 		return fmt.Errorf("set %v refuses series and names none", p.set)
 	}
@@ -259,6 +264,7 @@ func (q *request) account(p *part) {
 	q.result.Exemplars += p.result.Exemplars
 	q.result.Duplicates += p.result.Duplicates
 	q.tallyAccepted(p)
+	q.countDroppedMetadata(p)
 	if p.result.Refused == 0 {
 		return
 	}
@@ -285,6 +291,19 @@ func (q *request) account(p *part) {
 	q.result.Refused += refused
 	q.in.Tally.Add(ledger.OutOfBounds, outOfBounds, why)
 	q.in.Tally.Add(ledger.Conflict, refused-outOfBounds, why)
+}
+
+// countDroppedMetadata counts the request's metadata of which a set has dropped a row. Each has two rows, which may be in two sets.
+func (q *request) countDroppedMetadata(p *part) {
+	for _, i := range p.result.Dropped.Rows {
+		entry := p.rows[wire.SectionMetadata-wire.SectionFloats][i].at / 2
+		if q.dropped == nil {
+			q.dropped = make(map[uint32]struct{})
+			q.result.FirstMetadata = fmt.Sprintf("metadata of family %.100q: %s", q.in.Metadata[entry].Family, p.result.Dropped.Why)
+		}
+		q.dropped[entry] = struct{}{}
+	}
+	q.result.DroppedMetadata = len(q.dropped)
 }
 
 // tallyAccepted counts the samples of a part that its set has not rejected.

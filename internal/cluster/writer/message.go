@@ -28,6 +28,10 @@ func batchResultMessage(r *wire.BatchResult) *nodeproto.BatchResult {
 	for _, i := range r.Excess {
 		m.Excess = append(m.Excess, uint32(i))
 	}
+	m.MetadataLimit = r.Dropped.Why
+	for _, i := range r.Dropped.Rows {
+		m.DroppedMetadata = append(m.DroppedMetadata, uint32(i))
+	}
 	if len(r.Defined) > 0 {
 		m.Refs = make([]uint32, len(r.Defined))
 		for i, ref := range r.Defined {
@@ -67,6 +71,10 @@ func readBatchResult(m *nodeproto.BatchResult) (*wire.BatchResult, error) {
 	r.NoMemory, r.MemoryComes = m.GetNoMemory(), m.GetMemoryComes()
 	for _, i := range m.GetExcess() {
 		r.Excess = append(r.Excess, int(i))
+	}
+	r.Dropped.Why = m.GetMetadataLimit()
+	for _, i := range m.GetDroppedMetadata() {
+		r.Dropped.Rows = append(r.Dropped.Rows, int(i))
 	}
 	if n := len(m.GetRefs()); n > 0 {
 		r.Defined = make([]wire.SeriesRef, n)

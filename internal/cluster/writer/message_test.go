@@ -20,6 +20,7 @@ func someResults() []*wire.BatchResult {
 			Status: wire.BatchApplied, Version: 3, Floats: 2, Histograms: 1, Duplicates: 1, Refused: 2, OutOfBounds: 1,
 			First: wire.RefusedRow{Section: wire.SectionFloats, Row: 5, Reason: wire.RowConflict}, Defined: []wire.SeriesRef{7, 300},
 		},
+		{Status: wire.BatchApplied, Version: 4, Dropped: wire.DroppedMetadata{Rows: []int{0, 3}, Why: "a limit"}},
 	}
 }
 

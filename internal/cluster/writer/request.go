@@ -70,6 +70,7 @@ type request struct {
 	failure error   // the request's outcome is not known, for good
 	refused refusals
 	result  wire.WriteResult
+	dropped map[uint32]struct{} // positions of the metadata that are over a limit, or nil
 
 	freeParts   []*part
 	freeBuckets []*bucketParts
@@ -144,6 +145,7 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 	q.uncovered = q.uncovered[:0]
 	q.pending, q.full, q.failure = pending{}, nil, nil
 	q.refused, q.result = refusals{tell: in.Refused}, wire.WriteResult{}
+	q.dropped = nil
 }
 
 // release drops references, so that a pooled request does not keep memory alive.

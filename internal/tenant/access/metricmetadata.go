@@ -73,7 +73,9 @@ func (g *MetricMetadataGuard) Append(ctx context.Context, tenant quorate.TenantI
 	defer cancel()
 	allowed, failure := g.allowed(lookup, tenant, in.Metadata)
 	if len(allowed) > 0 {
-		_, failure = g.Next.Append(ctx, tenant, &wire.WriteRequest{Metadata: allowed, Labels: in.Labels, Tally: in.Tally})
+		var ofMetadata wire.WriteResult
+		ofMetadata, failure = g.Next.Append(ctx, tenant, &wire.WriteRequest{Metadata: allowed, Labels: in.Labels, Tally: in.Tally})
+		result.DroppedMetadata, result.FirstMetadata = ofMetadata.DroppedMetadata, ofMetadata.FirstMetadata
 	}
 	if failure != nil { // senders repeat metadata, and an unreadable day must not hold up their samples
 		in.Metadata = nil

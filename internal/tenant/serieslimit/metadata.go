@@ -2,6 +2,7 @@ package serieslimit
 
 import (
 	"context"
+	"fmt"
 	"hash/maphash"
 	"math"
 	"slices"
@@ -21,10 +22,24 @@ const (
 	NoMemory  MetadataLimit = "no_memory"
 )
 
+// explain returns what a sender is told of a limit.
+func (l Limits) explain(over MetadataLimit) string {
+	switch over {
+	case PerUser:
+		return fmt.Sprintf("the tenant is over its limit max_global_metadata_per_user of %d", l.Described)
+	case PerMetric:
+		return fmt.Sprintf("the metric is over the limit max_global_metadata_per_metric of %d", l.MetadataPerMetric)
+	case NoMemory:
+	}
+	return "a node has no memory for further metadata of the tenant (memory_bytes)"
+}
+
 // DescribedShard has the metadata of a set.
 type DescribedShard interface {
 	// EachMetadata calls visit with all stored rows. visit must not use the shard.
 	EachMetadata(visit func(quorate.TenantID, wire.Metadata))
+	// LacksMemory reports whether the set has just rejected series for lack of memory. It takes no new names then.
+	LacksMemory() bool
 }
 
 // MetadataAccount has the metadata that a set's leader has admitted, so that batches on their way count
@@ -61,30 +76,36 @@ type Drop struct {
 }
 
 // AdmitMetadata removes the metadata that are over a limit from a batch, which the leader of a set is about to
-// propose. An error is of kind Unavailable and passes.
-func (k *Keeper) AdmitMetadata(ctx context.Context, set quorate.ReplicaSetID, term uint64, a *MetadataAccount, shard DescribedShard, b *wire.Batch) error {
+// propose, and returns where they were. An error is of kind Unavailable and passes.
+func (k *Keeper) AdmitMetadata(ctx context.Context, set quorate.ReplicaSetID, term uint64, a *MetadataAccount, shard DescribedShard, b *wire.Batch) (dropped wire.DroppedMetadata, _ error) {
 	limits, err := k.Limits(ctx, b.Tenant, set)
 	if err != nil {
-		return quorate.Errorf(quorate.Unavailable, "the limits of metadata cannot be checked: %w", err)
+		return dropped, quorate.Errorf(quorate.Unavailable, "the limits of metadata cannot be checked: %w", err)
 	}
-	room := k.MetadataBytes()
+	room, short := k.MetadataBytes(), shard.LacksMemory()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.followLocked(term, shard)
 	of := a.tenantLocked(b.Tenant)
-	b.Metadata = slices.DeleteFunc(b.Metadata, func(m wire.Metadata) bool {
+	admitted := b.Metadata[:0]
+	for i, m := range b.Metadata {
 		r := a.rowOf(m)
-		over := a.judgeLocked(of, r, limits, room)
+		over := a.judgeLocked(of, r, limits, room, short)
 		if over == "" {
 			a.addLocked(of, r)
-			return false
+			admitted = append(admitted, m)
+			continue
 		}
 		if !r.isEntry || over == PerMetric { // otherwise the family's newest row is reported
 			k.Dropped(Drop{Set: set, Tenant: b.Tenant, Limit: over, Family: r.familyName, First: of.report(over)})
 		}
-		return true
-	})
-	return nil
+		if len(dropped.Rows) == 0 {
+			dropped.Why = limits.explain(over)
+		}
+		dropped.Rows = append(dropped.Rows, i)
+	}
+	b.Metadata = admitted
+	return dropped, nil
 }
 
 // followLocked reads the shard at the start of a term.
@@ -120,11 +141,15 @@ func (a *MetadataAccount) rowOf(m wire.Metadata) metadataRow {
 }
 
 // judgeLocked returns the limit that a row would exceed, or "". room is the memory for all tenants, or 0 without a limit.
-func (a *MetadataAccount) judgeLocked(of *described, r metadataRow, limits Limits, room int64) MetadataLimit {
+// short means that the set takes no new names.
+func (a *MetadataAccount) judgeLocked(of *described, r metadataRow, limits Limits, room int64, short bool) MetadataLimit {
 	before, known := of.rows[r.name]
 	if !known {
 		if over := of.judgeNew(r, limits); over != "" {
 			return over
+		}
+		if short {
+			return NoMemory
 		}
 	}
 	// A tenant takes no more than it leaves free. So one alone gets half, and there is always room for the next.

@@ -20,7 +20,11 @@ type describedSet struct {
 	stored  []wire.Metadata // of tenant 1
 	account MetadataAccount
 	drops   []Drop
+	short   bool
+	dropped wire.DroppedMetadata // of the last batch
 }
+
+func (s *describedSet) LacksMemory() bool { return s.short }
 
 func (s *describedSet) EachMetadata(visit func(quorate.TenantID, wire.Metadata)) {
 	for _, m := range s.stored {
@@ -37,7 +41,9 @@ func (s *describedSet) admit(t *testing.T, tenant quorate.TenantID, rows []wire.
 		Dropped:       func(d Drop) { s.drops = append(s.drops, d) },
 	}
 	b := &wire.Batch{Tenant: tenant, Metadata: rows}
-	require.NoError(t, k.AdmitMetadata(t.Context(), 1, 1+s.term, &s.account, s, b))
+	var err error
+	s.dropped, err = k.AdmitMetadata(t.Context(), 1, 1+s.term, &s.account, s, b)
+	require.NoError(t, err)
 	return b.Metadata
 }
 
@@ -66,7 +72,15 @@ func TestAMetricKeepsItsNewestMetadataBeyondItsLimit(t *testing.T) {
 	require.Len(t, s.admit(t, 1, families(0, 1, "b")), 2)
 	require.Equal(t, families(0, 1, "c")[:1], s.admit(t, 1, families(0, 1, "c")))
 	require.Equal(t, []Drop{{1, 1, PerMetric, "m000000", true}}, s.drops)
+	require.Equal(t, wire.DroppedMetadata{Rows: []int{1}, Why: "the metric is over the limit max_global_metadata_per_metric of 2"}, s.dropped)
 	require.Len(t, s.admit(t, 1, families(0, 1, "a")), 2)
+}
+
+func TestASetWithoutMemoryTakesNoNewNames(t *testing.T) {
+	s := &describedSet{stored: families(0, 1, "a"), short: true}
+	require.Equal(t, families(0, 1, "a"), s.admit(t, 1, families(0, 2, "a")))
+	require.Equal(t, []int{2, 3}, s.dropped.Rows)
+	require.Contains(t, s.dropped.Why, "memory_bytes")
 }
 
 func TestTenantsLeaveMemoryForTheMetadataOfOthers(t *testing.T) {
