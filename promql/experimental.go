@@ -48,13 +48,23 @@ func (e experiments) allow(ctx context.Context, name string) bool {
 	return !slices.ContainsFunc(r.functions, func(f limits.Functions) bool { return !f.Allow(name, e.usual) })
 }
 
+// namedIn returns the experimental functions whose names an expression has.
+func (e experiments) namedIn(expression string) (names []string) {
+	// Aggregations may have any case. Only whole words count: kube_pod_info does not call info.
+	words := strings.FieldsFunc(strings.ToLower(expression), func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+	for _, name := range e.names {
+		if slices.Contains(words, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // check returns a parse error if an expression has a function that the context's request may not
 // use. It cannot inspect the engine's statement, in which calls such as step() have become numbers.
 // So it parses the expression itself, but only if that has the name of such a function.
 func (e experiments) check(ctx context.Context, expression string) error {
-	// Aggregations may have any case. Only whole words count: kube_pod_info does not call info.
-	words := strings.FieldsFunc(strings.ToLower(expression), func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') && (r < '0' || r > '9') })
-	if !slices.ContainsFunc(e.names, func(name string) bool { return slices.Contains(words, name) && !e.allow(ctx, name) }) {
+	if !slices.ContainsFunc(e.namedIn(expression), func(name string) bool { return !e.allow(ctx, name) }) {
 		return nil
 	}
 	expr, err := e.parser.ParseExpr(expression)
@@ -111,6 +121,9 @@ func (a *API) serveFeatures(registry features.Collector) http.HandlerFunc {
 // CheckFunctions returns an error of kind Invalid if an expression has an experimental function
 // that a tenant may not use.
 func (a *API) CheckFunctions(ctx context.Context, tenant, expression string) error {
+	if len(a.engine.experiments.namedIn(expression)) == 0 { // finding a new tenant takes a round trip, and a file has thousands of rules
+		return nil
+	}
 	r := new(request)
 	if err := a.find(ctx, r, []string{tenant}, nil); err != nil {
 		return err
