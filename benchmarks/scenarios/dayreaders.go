@@ -109,7 +109,7 @@ func (d *dayInTheLife) rules(behind time.Duration) string {
   rules:
   - {alert: CircuitOpen, expr: "max by(job)(circuit_breaker_open AHEAD) > 0", for: 5m}
   - {alert: ManyTimeouts, expr: "sum by(job)(rate(http_request_timeouts_total[5m] AHEAD)) > 10 * sum by(job)(rate(http_requests_total[5m] AHEAD))", for: 5m}
-`, (2 * d.Interval).Milliseconds(), max(behind, 0).Milliseconds())
+`, max(2*d.Interval, time.Second).Milliseconds(), max(behind, 0).Milliseconds())
 	ahead := ""
 	if behind <= -time.Millisecond {
 		ahead = fmt.Sprintf(" offset %dms", behind.Milliseconds())
