@@ -65,6 +65,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 20, Entry: 2, Shard: 3, Block: 2}
 	case 18:
 		return Versions{Metadata: 21, Entry: 2, Shard: 3, Block: 2}
+	case 19:
+		return Versions{Metadata: 22, Entry: 2, Shard: 3, Block: 2}
 	}
 	return nextVersions
 }

@@ -4,6 +4,6 @@ package quorate
 
 // NewestFormat is the format after the newest. It differs from it by its versions alone:
 // tests upgrade clusters to it.
-const NewestFormat Format = 19
+const NewestFormat Format = 20
 
-var nextVersions = Versions{Metadata: 22, Entry: 3, Shard: 4, Block: 2}
+var nextVersions = Versions{Metadata: 23, Entry: 3, Shard: 4, Block: 2}
