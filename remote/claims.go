@@ -5,10 +5,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate"
@@ -17,107 +15,6 @@ import (
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/wire"
 )
-
-// A series with both HA labels is withheld when the Appender asks for its labels, and stored in a second
-// step under another key. So its own key never gets a route, the Appender asks at every request, and
-// the series without these labels cost nothing more.
-
-// claims has the withheld series of the current part.
-type claims struct {
-	// enabled means that series are withheld, and any that the request had some.
-	enabled, any bool
-
-	mu       sync.Mutex // guards what follows while the Appender runs
-	withheld []withheld
-	// positions has the position in withheld, from 1, for each series of the part. It is empty without any.
-	positions []int32
-	labels    []byte
-	// last is the server of the last series.
-	last server
-	// bytes is the memory that the part needs, and paid what the request has been charged.
-	bytes, paid int64
-
-	// The rest is the memory of a deduplication. series are those of its haclaim.Request, which share samples, and
-	// claimed has the row of each sample. groups finds a position in series by the hashes of labels and server.
-	series  []haclaim.Series
-	samples []haclaim.Sample
-	claimed []claimedRow
-	groups  map[uint64]int32
-}
-
-// withheld is a series of the request that names a server of an HA cluster.
-type withheld struct {
-	server
-
-	series int
-	// labels are the canonical ones under which it is stored. ownLabel means that they include the replica label.
-	labels   []byte
-	ownLabel bool
-	// claim is the position of its last haclaim.Series.
-	claim int
-}
-
-// server has the values of a series' HA labels. up means that its metric is up.
-type server struct {
-	cluster, replica string
-	up               bool
-}
-
-// reset prepares the claims for the next part.
-func (c *claims) reset() {
-	const keepSeries, keepBytes = 16 << 10, 4 << 20
-	clear(c.withheld)
-	c.withheld, c.positions, c.labels, c.bytes = c.withheld[:0], c.positions[:0], c.labels[:0], 0
-	dropOutsized(&c.withheld, keepSeries)
-	dropOutsized(&c.positions, keepSeries)
-	dropOutsized(&c.labels, keepBytes)
-	if len(c.series) > keepSeries {
-		c.groups = nil
-	}
-	clear(c.series)
-	clear(c.samples)
-	clear(c.groups)
-	c.series, c.samples, c.claimed = c.series[:0], c.samples[:0], c.claimed[:0]
-	dropOutsized(&c.series, keepSeries)
-	dropOutsized(&c.samples, keepSeries)
-	dropOutsized(&c.claimed, keepSeries)
-}
-
-// serverOf copies the values of a series' HA labels, unless they are those of the series before.
-func (c *claims) serverOf(cluster, replica []byte) server {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.last.cluster != string(cluster) || c.last.replica != string(replica) {
-		c.last = server{cluster: string(cluster), replica: string(replica)}
-	}
-	return c.last
-}
-
-// withhold notes series i with its stored labels. It returns wire.ErrWithheld, or errNoBudget.
-func (q *request) withhold(i int, from server, labels []byte) error {
-	const seriesBytes, rowBytes, payAhead = 512, 128, 64 << 10
-	c := &q.claims
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.positions) == 0 {
-		c.positions = append(c.positions, make([]int32, len(q.Series))...)
-	}
-	if c.positions[i] != 0 {
-		return wire.ErrWithheld
-	}
-	c.bytes += int64(labelCopies*len(labels) + seriesBytes + rowBytes*q.seriesRows(i))
-	if missing := c.bytes - c.paid; missing > 0 && q.held != nil {
-		if !q.held.take(missing + payAhead) {
-			return errNoBudget
-		}
-		c.paid += missing + payAhead
-	}
-	start := len(c.labels)
-	c.labels = append(c.labels, labels...) // if they move, earlier ones stay in the old memory
-	c.withheld = append(c.withheld, withheld{server: from, series: i, labels: slices.Clip(c.labels[start:])})
-	c.positions[i], c.any = int32(len(c.withheld)), true
-	return wire.ErrWithheld
-}
 
 // deduplication stores the withheld series of a part.
 type deduplication struct {
@@ -150,7 +47,9 @@ const waitForWrite = 100 * time.Millisecond
 
 // deduplicate stores the withheld series, except the samples that are copies of another server's.
 func (h *Handler) deduplicate(ctx context.Context, tenant quorate.TenantID, q *request) (wire.WriteResult, error) {
-	h.ownLabels.find(tenant, q)
+	if err := h.ownLabels.find(tenant, q); err != nil {
+		return wire.WriteResult{}, err
+	}
 	d := deduplication{request: q, handler: h, asked: haclaim.Request{Tenant: tenant, Options: q.options.Pairs, Import: q.imported, ID: rand.Uint64()}}
 	d.gather()
 	defer d.countDropped()
@@ -184,16 +83,15 @@ func (d *deduplication) gather() {
 	}
 	for i := range c.withheld {
 		w := &c.withheld[i]
-		hash := wire.ShardHash(d.asked.Tenant, w.labels)
-		key := hash ^ xxhash.Sum64String(w.replica)
+		key := w.hash ^ w.replicaHash
 		group, known := c.groups[key]
 		if !known {
 			group = int32(len(c.series))
 			c.groups[key] = group
-			c.series = append(c.series, haclaim.Series{Labels: w.labels, Hash: hash, Cluster: d.electionOf(w.cluster), Replica: w.replica, Up: w.up})
+			c.series = append(c.series, haclaim.Series{Position: int(w.series), Hash: w.hash, Cluster: d.electionOf(w.cluster), Replica: w.replica, Up: w.up})
 		}
-		w.claim = int(group)
-		from, to := d.RowsOf(w.series)
+		w.claim = group
+		from, to := d.RowsOf(int(w.series))
 		for at := from.FloatEnd; at < to.FloatEnd; at++ {
 			c.claimed = append(c.claimed, claimedRow{time: d.Timestamps[at], group: group, withheld: int32(i), at: at})
 		}
@@ -203,7 +101,7 @@ func (d *deduplication) gather() {
 	}
 	slices.SortStableFunc(c.claimed, func(a, b claimedRow) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.time, b.time)) })
 	d.deal()
-	d.asked.Series = c.series
+	d.asked.Series, d.asked.LabelsOf = c.series, d.releasedLabels
 }
 
 // deal gives each series its samples. Those after a long pause get a series of their own.
@@ -221,7 +119,7 @@ func (d *deduplication) deal() {
 		}
 		c.samples[i] = d.sampleOf(r)
 		c.series[target].Samples = c.samples[start : i+1 : i+1]
-		c.withheld[r.withheld].claim = target
+		c.withheld[r.withheld].claim = int32(target)
 	}
 }
 
@@ -273,7 +171,7 @@ func (d *deduplication) storeDecided(ctx context.Context) error {
 		return nil
 	}
 	out := d.Without(floats, histograms, exemplars)
-	out.Labels, out.Metadata = releasedLabels{&d.claims}, nil
+	out.Labels, out.Withholder, out.Metadata = labelsFunc(d.releasedLabels), nil, nil
 	for i := range d.claims.withheld {
 		w := &d.claims.withheld[i]
 		out.Series[w.series].Key = d.keyOf(w)
@@ -294,7 +192,7 @@ func (d *deduplication) dropExemplars(storing []bool) []bool {
 	}
 	for i := range d.claims.withheld {
 		w := &d.claims.withheld[i]
-		from, to := d.RowsOf(w.series)
+		from, to := d.RowsOf(int(w.series))
 		if d.asked.Series[w.claim].Standby && !storing[w.claim] && !d.imported {
 			d.result.Exemplars += int(to.ExemplarEnd - from.ExemplarEnd)
 		} else {
@@ -335,7 +233,7 @@ func (d *deduplication) countDropped() {
 
 // storeRescued stores the samples that a standby has sent in earlier requests. Those have counted them.
 func (d *deduplication) storeRescued(ctx context.Context) error {
-	out, stored := wire.WriteRequest{Backfill: d.Backfill, Forwarded: d.Forwarded, Tally: new(ledger.Tally)}, rescuedLabels(nil)
+	out, stored := wire.WriteRequest{Backfill: d.Backfill, Forwarded: d.Forwarded, Tally: new(ledger.Tally)}, []int(nil)
 	for i := range d.claims.withheld {
 		w := &d.claims.withheld[i]
 		claim := &d.asked.Series[w.claim]
@@ -351,12 +249,12 @@ func (d *deduplication) storeRescued(ctx context.Context) error {
 			out.StartTimestamps = append(out.StartTimestamps, x.Start)
 		}
 		out.Series = append(out.Series, wire.RequestSeries{Key: d.keyOf(w), FloatEnd: uint32(len(out.Timestamps)), HistogramEnd: uint32(len(out.Histograms))})
-		stored, claim.Rescued = append(stored, w.labels), nil
+		stored, claim.Rescued = append(stored, int(w.series)), nil
 	}
 	if len(stored) == 0 {
 		return nil
 	}
-	out.Labels = stored
+	out.Labels = labelsFunc(func(i int) ([]byte, error) { return d.releasedLabels(stored[i]) })
 	_, err := d.handler.appender.Append(ctx, d.asked.Tenant, &out)
 	return err
 }
@@ -371,22 +269,20 @@ func (q *request) keyOf(w *withheld) wire.SeriesKey {
 	return key
 }
 
-// releasedLabels is the wire.LabelSource of the second step, in which the other series are withheld.
-type releasedLabels struct{ claims *claims }
-
-// CanonicalLabels implements wire.LabelSource.
-func (l releasedLabels) CanonicalLabels(dst []byte, i int) ([]byte, error) {
-	at := l.claims.positions[i]
-	if at == 0 {
-		return dst, wire.ErrWithheld
+// releasedLabels returns the labels of series i for the second step, in which the other series are withheld.
+func (q *request) releasedLabels(i int) ([]byte, error) {
+	w := q.claims.at(i)
+	if w == nil {
+		return nil, wire.ErrWithheld
 	}
-	return append(dst, l.claims.withheld[at-1].labels...), nil
+	return q.labelsOf(w)
 }
 
-// rescuedLabels is a wire.LabelSource of labels that are canonical already.
-type rescuedLabels [][]byte
+// labelsFunc is a wire.LabelSource of labels that are canonical already.
+type labelsFunc func(i int) ([]byte, error)
 
 // CanonicalLabels implements wire.LabelSource.
-func (l rescuedLabels) CanonicalLabels(dst []byte, i int) ([]byte, error) {
-	return append(dst, l[i]...), nil
+func (f labelsFunc) CanonicalLabels(dst []byte, i int) ([]byte, error) {
+	labels, err := f(i)
+	return append(dst, labels...), err
 }

@@ -55,6 +55,7 @@ type Handler struct {
 	rates     *limits.Rates
 	facts     *seriesFacts
 	ownLabels *ownLabels
+	servers   *servers
 
 	bytes    budget // Config.MaxInflightBytes
 	requests budget // Config.MaxConcurrent
@@ -85,7 +86,7 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 	}
 	h := &Handler{
 		appender: appender, tenants: tenants,
-		hasher: newHasher(), ownLabels: new(ownLabels),
+		hasher: newHasher(), ownLabels: new(ownLabels), servers: new(servers),
 		rates: config.Rates,
 		bytes: budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
 		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)), queues: newQueues(),
@@ -113,7 +114,7 @@ func (h *Handler) WithConfig(config Config) (*Handler, error) {
 	}
 	next := &Handler{
 		appender: h.appender, tenants: h.tenants,
-		hasher: h.hasher, metadata: h.metadata, rates: h.rates, facts: h.facts, ownLabels: h.ownLabels,
+		hasher: h.hasher, metadata: h.metadata, rates: h.rates, facts: h.facts, ownLabels: h.ownLabels, servers: h.servers,
 		bytes: budget{usage: h.bytes.usage}, requests: budget{usage: h.requests.usage}, holdings: h.holdings,
 		parsing: h.parsing, queues: h.queues, metrics: h.metrics,
 	}

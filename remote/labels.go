@@ -19,7 +19,7 @@ type labelPair struct{ name, value []byte }
 
 // CanonicalLabels implements wire.LabelSource. It is safe for concurrent use.
 func (q *request) CanonicalLabels(dst []byte, i int) ([]byte, error) {
-	var from server
+	var from haLabels
 	out, err := q.labelsAndServer(dst, q.messages[i], &from)
 	if err != nil {
 		q.refusals.refuseLabels(i, q.messages[i], q.seriesRows(i))
@@ -28,8 +28,8 @@ func (q *request) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 	if q.merges != nil {
 		q.merges.see(q, i, out[len(dst):], false)
 	}
-	if from.replica != "" && q.claims.enabled {
-		return dst, q.withhold(i, from, out[len(dst):])
+	if from.replica != "" && q.claims.servers != nil {
+		return dst, q.withholdParsed(i, from, out[len(dst):])
 	}
 	if !q.takeLabels(int64(len(out) - len(dst))) {
 		return dst, errNoBudget
@@ -53,11 +53,11 @@ func (q *request) takeLabels(n int64) bool {
 // canonicalLabels parses, validates and encodes the labels of the series at m. Its
 // error is the violated rule.
 func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
-	return q.labelsAndServer(dst, m, new(server))
+	return q.labelsAndServer(dst, m, new(haLabels))
 }
 
 // labelsAndServer is canonicalLabels, and sets from if the series has both HA labels.
-func (q *request) labelsAndServer(dst []byte, m span, from *server) ([]byte, error) {
+func (q *request) labelsAndServer(dst []byte, m span, from *haLabels) ([]byte, error) {
 	if q.source != nil {
 		return q.canonicalSourceLabels(dst, m, from)
 	}
@@ -70,7 +70,7 @@ func (q *request) labelsAndServer(dst []byte, m span, from *server) ([]byte, err
 }
 
 // appendCanonical applies the tenant's rules to the labels of the series at m, validates and encodes them.
-func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span, from *server) ([]byte, error) {
+func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span, from *haLabels) ([]byte, error) {
 	if q.options != nil && (q.findServer(pairs, from) || q.options.LabelRules != 0) {
 		var keep bool
 		if pairs, keep = q.changeLabels(pairs, m); !keep {
@@ -92,12 +92,12 @@ func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span, from *s
 }
 
 // findServer reports whether a series has both HA labels, and then sets from.
-func (q *request) findServer(pairs []labelPair, from *server) bool {
+func (q *request) findServer(pairs []labelPair, from *haLabels) bool {
 	cluster, replica, ok := q.serverOf(pairs)
 	if !ok {
 		return false
 	}
-	*from = q.claims.serverOf(cluster, replica)
+	*from = q.claims.copyLabels(cluster, replica)
 	from.up = string(labelValue(pairs, metricName)) == "up"
 	return true
 }

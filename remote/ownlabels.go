@@ -38,9 +38,9 @@ const (
 const maxReplicaValues = 16 << 10
 
 // find gives the withheld series whose replica label is their own that label back, and their real server.
-func (o *ownLabels) find(tenant quorate.TenantID, q *request) {
+func (o *ownLabels) find(tenant quorate.TenantID, q *request) error {
 	if strings.HasPrefix(q.options.Pairs.ReplicaLabel, model.ReservedLabelPrefix) { // no exporter or target has such a label
-		return
+		return nil
 	}
 	all, kinds := q.claims.withheld, make(map[string]replicaKind)
 	for i := range all {
@@ -58,10 +58,12 @@ func (o *ownLabels) find(tenant quorate.TenantID, q *request) {
 		}
 	}
 	if len(servers) == len(kinds) {
-		return
+		return nil
 	}
 	if len(servers) > 0 {
-		q.findInScrapes(kinds)
+		if err := q.findInScrapes(kinds); err != nil {
+			return err
+		}
 		o.exchange(tenant, kinds)
 	}
 	sender := "" // unless the request shows it, all servers count as one
@@ -73,6 +75,7 @@ func (o *ownLabels) find(tenant quorate.TenantID, q *request) {
 			q.keepReplicaLabel(&all[i], sender)
 		}
 	}
+	return nil
 }
 
 // exchange remembers the known kinds of some values, and completes the unknown ones.
@@ -93,16 +96,19 @@ func (o *ownLabels) exchange(tenant quorate.TenantID, kinds map[string]replicaKi
 
 // findInScrapes marks the unknown values of series that have the target and the time of a server's series. Another
 // server's series in the request of a relay have other times.
-func (q *request) findInScrapes(kinds map[string]replicaKind) {
+func (q *request) findInScrapes(kinds map[string]replicaKind) error {
 	const sameScrape = 5 // ms, for senders that take the time of each sample
 	all, scraped := q.claims.withheld, make(map[target]int64)
 	for i := range all {
-		if at, ok := q.lastTime(all[i].series); ok && kinds[all[i].replica] == serverValue {
+		if _, err := q.labelsOf(&all[i]); err != nil {
+			return err
+		}
+		if at, ok := q.lastTime(int(all[i].series)); ok && kinds[all[i].replica] == serverValue {
 			scraped[targetOf(all[i].labels)] = at
 		}
 	}
 	for i := range all {
-		at, ok := q.lastTime(all[i].series)
+		at, ok := q.lastTime(int(all[i].series))
 		if !ok || kinds[all[i].replica] != unknownValue {
 			continue
 		}
@@ -110,6 +116,7 @@ func (q *request) findInScrapes(kinds map[string]replicaKind) {
 			kinds[all[i].replica] = ownValue
 		}
 	}
+	return nil
 }
 
 type target struct{ job, instance string }
@@ -143,6 +150,7 @@ func (q *request) keepReplicaLabel(w *withheld, sender string) {
 	m := q.messages[w.series]
 	m.keepsReplica, m.unchanged = true, false
 	if labels, err := q.canonicalLabels(nil, m); err == nil && !q.isForeign(m) {
-		w.labels, w.ownLabel, w.replica = labels, true, sender
+		w.labels, w.hash, w.ownLabel = labels, wire.ShardHash(q.claims.tenant, labels), true
+		w.server = newServer(haLabels{cluster: w.cluster, replica: sender, up: w.up}, 0)
 	}
 }

@@ -188,7 +188,7 @@ func (q *request) release() {
 	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.starts, q.marks = 0, 0, false, false, false, false
 	q.imported, q.extra, q.merges, q.source = false, extraLabels{}, nil, nil
 	q.claims.reset()
-	q.claims.enabled, q.claims.any, q.claims.paid = false, false, 0
+	q.claims.servers, q.Withholder, q.claims.any, q.claims.paid = nil, nil, false, 0
 	q.confinement, q.paidBatchRows = nil, 0
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = noAccount, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}

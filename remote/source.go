@@ -98,7 +98,7 @@ func (s *sourceSink) Metadata(m writepath.Metadata) {
 }
 
 // canonicalSourceLabels is labelsAndServer for a series of q.source. It uses the end of dst as scratch space.
-func (q *request) canonicalSourceLabels(dst []byte, m span, from *server) ([]byte, error) {
+func (q *request) canonicalSourceLabels(dst []byte, m span, from *haLabels) ([]byte, error) {
 	raw := q.source.AppendLabels(dst, int(m.start)-1)
 	if len(q.extra.pairs) == 0 && !q.mayChange(raw[len(dst):]) {
 		if usual, named := areUsualLabels(raw[len(dst):], q.limits); usual && named {

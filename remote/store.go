@@ -93,7 +93,9 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 		return dropped, nil
 	}
 	h.watchMerges(tenant, q)
-	q.claims.enabled = h.config.Deduplicator != nil && q.options != nil && q.options.Pairs.Enabled
+	if h.config.Deduplicator != nil && q.options != nil && q.options.Pairs.Enabled {
+		q.claims.servers, q.claims.tenant, q.Withholder = h.servers, tenant, q
+	}
 	result, err := h.appendPart(ctx, tenant, q, &q.WriteRequest)
 	result.Add(dropped)
 	if err != nil && kindOf(err) != quorate.Invalid {

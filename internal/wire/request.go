@@ -43,6 +43,8 @@ type WriteRequest struct {
 
 	// Labels returns a series' labels if its key is unknown.
 	Labels LabelSource
+	// Withholder, unless it is nil, saves Labels the series that it has withheld before.
+	Withholder Withholder
 	// Refused, unless it is nil, is told the position in Series of each series with refused
 	// samples, once or more. Of the samples that a set refuses in a batch, it learns of the
 	// first only.
@@ -130,6 +132,21 @@ const HeldLabelBytes = 4 << 20
 // ErrWithheld is the error of a LabelSource for a series whose rows its caller stores by another request.
 // They are left out, and count neither as stored nor as refused.
 var ErrWithheld = errors.New("the series is withheld")
+
+// WithheldSeries is what an Appender remembers under the key of a withheld series.
+type WithheldSeries struct {
+	Hash uint64 // ShardHash
+	// Server is a number of the Withholder for the series' sender.
+	Server uint32
+}
+
+// Withholder withholds series without their labels.
+type Withholder interface {
+	// Withheld returns what to remember of series i, if Labels has withheld it.
+	Withheld(i int) (_ WithheldSeries, ok bool)
+	// Withhold withholds series i again. If it reports false, Labels must be asked.
+	Withhold(i int, known WithheldSeries) bool
+}
 
 // LabelSource parses the labels of a request's series on demand.
 type LabelSource interface {

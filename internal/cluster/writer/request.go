@@ -59,6 +59,8 @@ type request struct {
 	anyLearned bool
 	missing    []int32
 	arena      []byte
+	// anyWithheld means that the turn has parsed labels of withheld series.
+	anyWithheld bool
 
 	buckets   []*bucketParts
 	current   *bucketParts
@@ -202,6 +204,7 @@ func (q *request) labels(series int32) (canonical []byte, ok bool) {
 		q.skip[series] = true
 		switch {
 		case errors.Is(err, wire.ErrWithheld):
+			q.anyWithheld = true
 		case quorate.KindOf(err) == quorate.Unavailable:
 			q.fail(err)
 		default:

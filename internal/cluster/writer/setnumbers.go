@@ -65,7 +65,7 @@ func (n *setNumbers) renumber(set quorate.ReplicaSetID, refused routecache.SetNu
 
 // assignLocked publishes next, with a new number for a set.
 func (n *setNumbers) assignLocked(next map[quorate.ReplicaSetID]routecache.SetNumber, set quorate.ReplicaSetID) routecache.SetNumber {
-	n.last = max(n.last+1, 1)
+	n.last = max((n.last+1)%withheldSet, 1)
 	next[set] = n.last
 	n.current.Store(&next)
 	return n.last

@@ -39,6 +39,7 @@ func (q *request) store(ctx context.Context) {
 	for more := true; more; more = q.nextTurn() {
 		q.resolve()
 		err := retry.Do(ctx, q.round)
+		q.learnWithheld()
 		q.storeRoutes()
 		if err != nil { // there is no map, or no time left
 			q.fail(err)
@@ -53,6 +54,10 @@ func (q *request) resolve() {
 	t := &q.turn
 	t.first, t.resolved = t.series, min(t.series+turnSeries, len(q.in.Series))
 	q.missing = q.cache.Lookup(q.in.Series[t.first:t.resolved], q.routes[t.first:t.resolved], q.missing[:0])
+	for _, missing := range q.missing {
+		q.routes[t.first+int(missing)] = routecache.Route{}
+	}
+	q.withholdKnown()
 	parsed := 0
 	for _, missing := range q.missing {
 		i := t.first + int(missing)
@@ -61,7 +66,6 @@ func (q *request) resolve() {
 			break
 		}
 		parsed++
-		q.routes[i] = routecache.Route{}
 		if labels, ok := q.labels(int32(i)); ok {
 			q.routes[i].Hash = wire.ShardHash(q.id, labels)
 		}

@@ -29,15 +29,17 @@ type Request struct {
 	// Import means that the samples are history, which takes no part in elections and failovers.
 	Import bool
 	Series []Series
+	// LabelsOf returns the canonical labels under which the series at a Position is stored. Most are judged without them.
+	LabelsOf func(position int) ([]byte, error)
 	// ID is random. Round counts the earlier calls of Decide, whose writes have ended.
 	ID, Round uint64
 }
 
 // Series is what one server has sent of one series.
 type Series struct {
-	// Labels are the canonical labels under which it is stored, and Hash is their wire.ShardHash.
-	Labels []byte
-	Hash   uint64
+	// Position is its place in the write request, and Hash the wire.ShardHash of its labels.
+	Position int
+	Hash     uint64
 	// Cluster and Replica are the values of the HA labels. Up means that the metric is up.
 	Cluster, Replica string
 	Up               bool

@@ -106,12 +106,13 @@ func (s *site) elected() string { return electedOf(s.meta.Map(), 1, "eu") }
 
 // requestOf returns a server's request with samples of one metric. Their value tells the server.
 func requestOf(server, metric string, times ...int64) *haclaim.Request {
-	series := haclaim.Series{Labels: wire.AppendLabel(nil, labels.MetricName, metric), Cluster: "eu", Replica: server}
-	series.Hash = wire.ShardHash(1, series.Labels)
+	stored := wire.AppendLabel(nil, labels.MetricName, metric)
+	series := haclaim.Series{Hash: wire.ShardHash(1, stored), Cluster: "eu", Replica: server}
 	for _, t := range times {
 		series.Samples = append(series.Samples, haclaim.Sample{Time: origin + t, Value: float64(server[0])})
 	}
-	return &haclaim.Request{Tenant: 1, Options: limits.Defaults().Pairs, Series: []haclaim.Series{series}}
+	labelsOf := func(int) ([]byte, error) { return stored, nil }
+	return &haclaim.Request{Tenant: 1, Options: limits.Defaults().Pairs, Series: []haclaim.Series{series}, LabelsOf: labelsOf}
 }
 
 // decide has a request judged, and stores nothing.
@@ -125,7 +126,8 @@ func (s *site) decide(r *haclaim.Request) *haclaim.Request {
 func (s *site) write(r *haclaim.Request) haclaim.Fate {
 	s.t.Helper()
 	series := &s.decide(r).Series[0]
-	it := wire.IterLabels(series.Labels)
+	stored, _ := r.LabelsOf(0)
+	it := wire.IterLabels(stored)
 	it.Next()
 	for _, x := range series.Rescued {
 		s.put(string(it.Value()), x.Time-origin, string(rune(x.Value)))

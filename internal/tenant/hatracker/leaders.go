@@ -85,26 +85,10 @@ func (t *Tracker) askSet(ctx context.Context, q *question, set quorate.ReplicaSe
 	if !t.router.MayForward(err) {
 		return err
 	}
-	// Most series need no labels, which would be nine tenths of the message.
-	failure := t.forward(ctx, q, set, withoutLabels, err)
-	if nodeproto.LacksMethod(failure) && t.isMixed() {
+	answer, _, err := t.router.Forward(ctx, nodeproto.MethodSetDeduplicate, router.SetRequest{Set: set, Command: q.encode()}, err)
+	if nodeproto.LacksMethod(err) && t.isMixed() {
 		return t.answer(ctx, q, aloneTerm)
 	}
-	if failure != nil {
-		return failure
-	}
-	if open := q.undecided(); len(open.claims) > 0 {
-		if err := t.forward(ctx, open.question, set, withLabels, err); err != nil {
-			return err
-		}
-		open.merge()
-	}
-	return nil
-}
-
-// forward sends a question to the leader of a set. local says why this node cannot answer it.
-func (t *Tracker) forward(ctx context.Context, q *question, set quorate.ReplicaSetID, labels labelling, local error) error {
-	answer, _, err := t.router.Forward(ctx, nodeproto.MethodSetDeduplicate, router.SetRequest{Set: set, Command: q.encode(labels)}, local)
 	if err != nil {
 		return err
 	}

@@ -24,13 +24,8 @@ func flags(conditions ...bool) (b byte) {
 	return b
 }
 
-// labelling says whether a message has the labels of its claims.
-type labelling bool
-
-const withLabels, withoutLabels labelling = true, false
-
 // encode encodes the question.
-func (q *question) encode(labels labelling) []byte {
+func (q *question) encode() []byte {
 	const usualClaimBytes = 32
 	b := make([]byte, 0, usualClaimBytes*(1+len(q.claims)))
 	b = append(binary.AppendUvarint(binary.AppendUvarint(b, uint64(q.tenant)), uint64(q.timing)), flags(q.imported))
@@ -43,12 +38,7 @@ func (q *question) encode(labels labelling) []byte {
 		if !repeats {
 			b = cursor.AppendBytes(b, c.replica.Value())
 		}
-		if labels == withLabels {
-			b = cursor.AppendBytes(b, c.labels)
-		} else {
-			b = cursor.AppendBytes(b, "")
-		}
-		b = appendSamples(b, c.samples)
+		b = appendSamples(cursor.AppendBytes(b, c.labels), c.samples)
 	}
 	return b
 }

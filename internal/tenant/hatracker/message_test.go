@@ -20,7 +20,7 @@ func exampleQuestion() *question {
 
 func TestAQuestionAndItsAnswerSurviveTheirEncoding(t *testing.T) {
 	asked := exampleQuestion()
-	heard, _, err := readQuestion(asked.encode(withLabels))
+	heard, _, err := readQuestion(asked.encode())
 	require.NoError(t, err)
 	require.Equal(t, asked, heard)
 
@@ -33,7 +33,7 @@ func TestAQuestionAndItsAnswerSurviveTheirEncoding(t *testing.T) {
 }
 
 func FuzzMessages(f *testing.F) {
-	f.Add(exampleQuestion().encode(withLabels))
+	f.Add(exampleQuestion().encode())
 	f.Add(exampleQuestion().encodeAnswer())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if q := exampleQuestion(); q.readAnswer(b) == nil {
@@ -43,8 +43,8 @@ func FuzzMessages(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, _, err := readQuestion(q.encode(withLabels))
+		again, _, err := readQuestion(q.encode())
 		require.NoError(t, err)
-		require.Equal(t, q.encode(withLabels), again.encode(withLabels))
+		require.Equal(t, q.encode(), again.encode())
 	})
 }

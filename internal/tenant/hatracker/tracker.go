@@ -102,12 +102,10 @@ func (t *Tracker) Decide(ctx context.Context, r *haclaim.Request) error {
 	claims, giveBack := borrowClaims(len(r.Series))
 	defer giveBack()
 	all := t.questionOf(r, claims)
-	open := all.open()
-	if err := t.ask(ctx, open.question); err != nil {
+	if err := t.askAll(ctx, r, all); err != nil {
 		t.metrics.deferred.Inc()
 		return quorate.Errorf(quorate.Unavailable, "HA deduplication cannot compare the servers' samples: %w", err)
 	}
-	open.merge()
 	for i := range r.Series {
 		r.Series[i].Standby, r.Series[i].Rescued = all.claims[i].standby, all.claims[i].rescued
 		if n := len(all.claims[i].rescued); n > 0 {
@@ -117,6 +115,29 @@ func (t *Tracker) Decide(ctx context.Context, r *haclaim.Request) error {
 	if !r.Import {
 		t.electSuccessors(ctx, r, all)
 	}
+	return nil
+}
+
+// askAll has a request's question answered. Only the series that must be read from the storage need labels, which
+// would be most of the work and nine tenths of a message. So it asks about those a second time.
+func (t *Tracker) askAll(ctx context.Context, r *haclaim.Request, all *question) (err error) {
+	open := all.open()
+	if err := t.ask(ctx, open.question); err != nil {
+		return err
+	}
+	open.merge()
+	if open = all.undecided(); len(open.claims) == 0 {
+		return nil
+	}
+	for i, at := range open.positions {
+		if open.claims[i].labels, err = r.LabelsOf(r.Series[at].Position); err != nil {
+			return err
+		}
+	}
+	if err := t.ask(ctx, open.question); err != nil {
+		return err
+	}
+	open.merge()
 	return nil
 }
 
@@ -150,7 +171,7 @@ func (t *Tracker) questionOf(r *haclaim.Request, claims []claim) *question {
 		c := claim{replica: unique.Make(replica), elected: elected != "" && elected == replica}
 		c.preferred = c.elected || elected == "" && winners[replica]
 		for i := range run {
-			c.hash, c.labels, c.samples = run[i].Hash, run[i].Labels, run[i].Samples
+			c.hash, c.samples = run[i].Hash, run[i].Samples
 			claims[i] = c
 		}
 		claims = claims[len(run):]
