@@ -17,6 +17,8 @@ const maxSenders = 4
 
 // series is what the judging node knows about a series. Times are sample times in ms.
 type series struct {
+	listing
+
 	// owner is the server whose samples are stored. It is zero if only the storage is known.
 	// preferred means that it is the elected one.
 	owner     name
@@ -58,8 +60,8 @@ type rescue struct {
 	samples []haclaim.Sample
 }
 
-func newSeries() *series {
-	s := &series{last: never, from: never, ownFrom: never, settled: never}
+func newSeries(key uint64) *series {
+	s := &series{listing: listing{key: key}, last: never, from: never, ownFrom: never, settled: never}
 	s.senders = s.pair[:0]
 	return s
 }
@@ -329,7 +331,7 @@ func (s *series) trimKept() {
 
 // bytes returns about how much memory the series takes in a table.
 func (s *series) bytes() int64 {
-	const seriesBytes, senderBytes, sampleBytes, fillBytes = 160, 56, 64, 80
+	const seriesBytes, senderBytes, sampleBytes, fillBytes = 208, 56, 64, 80
 	n := seriesBytes + senderBytes*cap(s.senders)
 	for i := range s.senders {
 		n += sampleBytes * cap(s.senders[i].kept)

@@ -36,8 +36,9 @@ type hearing struct {
 	term uint64
 	// mixed means that some nodes may store samples without asking.
 	mixed bool
-	// salt is set by the table.
-	salt uint64
+	// The table sets the rest. previous is the last known series that it has judged.
+	salt     uint64
+	previous *series
 }
 
 // claim has one server's undecided samples of a series, in the order of their times.
@@ -89,6 +90,39 @@ type tablePart struct {
 	mu sync.Mutex
 	// series are found by their hash plus the salt of their tenant.
 	series map[uint64]*series
+}
+
+// listing is a series' place in a table.
+type listing struct {
+	key       uint64
+	forgotten bool
+	// next are the series that have followed it in the last requests of a standby and of a preferred server.
+	next [2]atomic.Pointer[series]
+}
+
+// find returns the series of a claim, or nil. Servers repeat their series in one order, so it first tries the one that
+// has followed the previous series before. That reads memory in order, where the map waits for it twice.
+func (p *tablePart) find(key uint64, c *claim) *series {
+	if c.previous == nil {
+		return p.series[key]
+	}
+	next := &c.previous.next[0]
+	if c.preferred {
+		next = &c.previous.next[1]
+	}
+	if s := next.Load(); s != nil && s.key == key && !s.forgotten {
+		return s
+	}
+	s := p.series[key]
+	next.Store(s)
+	return s
+}
+
+// forget marks a series that leaves its table, and keeps it from holding others in memory.
+func (l *listing) forget() {
+	l.forgotten = true
+	l.next[0].Store(nil)
+	l.next[1].Store(nil)
 }
 
 // saltSeed is secret, so that no tenant can give a series the key of another tenant's.
@@ -182,16 +216,17 @@ func (t *table) read(ctx context.Context, tenant quorate.TenantID, reads []read)
 
 // judge judges a claim by what is known of its series. It returns what must be read if samples stay undecided.
 func (t *table) judge(c *claim, stored *stored) (_ read, needed bool) {
-	key, part := c.hash+c.salt, &t.parts[(c.hash>>32)%uint64(len(t.parts))]
+	key := c.hash + c.salt
+	part := &t.parts[(key>>32)%uint64(len(t.parts))]
 	part.mu.Lock()
 	defer part.mu.Unlock()
 	c.noMemory = t.maxBytes > 0 && t.bytes.Load() >= t.maxBytes
-	s, known := part.series[key]
-	before := int64(0)
+	s := part.find(key, c)
+	known, before := s != nil, int64(0)
 	if known {
 		before = s.bytes()
 	} else {
-		s = newSeries()
+		s = newSeries(key)
 	}
 	s.judge(c, stored)
 	if !known && stored != nil && !c.noMemory {
@@ -201,7 +236,7 @@ func (t *table) judge(c *claim, stored *stored) (_ read, needed bool) {
 		part.series[key], known = s, true
 	}
 	if known {
-		s.expires = c.now + s.lifetime(c.timing)
+		s.expires, c.previous = c.now+s.lifetime(c.timing), s
 		if grown := s.bytes() - before; grown != 0 {
 			t.bytes.Add(grown)
 		}
@@ -245,6 +280,7 @@ func (t *table) expire(now int64) {
 				return false
 			}
 			t.bytes.Add(-s.bytes())
+			s.forget()
 			return true
 		})
 		part.mu.Unlock()
