@@ -38,34 +38,59 @@ func canonicalOf(series labels.Labels) []byte {
 
 // Matchers selects all the series, and few others: by the labels that all of them have.
 func (s Series) Matchers() ([]*labels.Matcher, error) {
-	series, values := make(map[string]int), make(map[string]map[string]bool)
-	for canonical := range s {
-		for it := wire.IterLabels([]byte(canonical)); it.Next(); {
-			name := string(it.Name())
-			if series[name]++; values[name] == nil {
-				values[name] = make(map[string]bool)
-			}
-			if of := values[name]; !of[string(it.Value())] && (len(of) <= maxMatchedValues || name == labels.MetricName) {
-				of[string(it.Value())] = true
-			}
-		}
-	}
 	var matchers []*labels.Matcher
-	for name, of := range values {
-		if series[name] < len(s) || len(of) > maxMatchedValues && name != labels.MetricName {
+	for name, label := range s.labels() {
+		if label.series < len(s) || len(label.values) > maxMatchedValues && name != labels.MetricName {
 			continue
 		}
-		quoted := slices.Sorted(maps.Keys(of))
-		for i := range quoted {
-			quoted[i] = regexp.QuoteMeta(quoted[i])
-		}
-		m, err := labels.NewMatcher(labels.MatchRegexp, name, strings.Join(quoted, "|"))
+		m, err := matcherOf(name, slices.Sorted(maps.Keys(label.values)))
 		if err != nil {
 			return nil, err
 		}
 		matchers = append(matchers, m)
 	}
 	return matchers, nil
+}
+
+// label has the number of series with a label, and its values. They are complete up to maxMatchedValues, and for the metric name.
+type label struct {
+	series int
+	values map[string]bool
+	// last is the last new value. Most labels have only one.
+	last string
+}
+
+// labels returns the labels of the series by their names.
+func (s Series) labels() map[string]*label {
+	all, canonical := make(map[string]*label), []byte(nil)
+	for text := range s {
+		canonical = append(canonical[:0], text...)
+		for it := wire.IterLabels(canonical); it.Next(); {
+			l := all[string(it.Name())]
+			if l == nil {
+				l = &label{values: make(map[string]bool)}
+				all[string(it.Name())] = l
+			}
+			l.series++
+			isFull := len(l.values) > maxMatchedValues && string(it.Name()) != labels.MetricName
+			if !isFull && l.last != string(it.Value()) && !l.values[string(it.Value())] {
+				l.last = string(it.Value())
+				l.values[l.last] = true
+			}
+		}
+	}
+	return all
+}
+
+// matcherOf returns the matcher for some values of a label.
+func matcherOf(name string, values []string) (*labels.Matcher, error) {
+	if len(values) == 1 {
+		return labels.NewMatcher(labels.MatchEqual, name, values[0])
+	}
+	for i := range values {
+		values[i] = regexp.QuoteMeta(values[i])
+	}
+	return labels.NewMatcher(labels.MatchRegexp, name, strings.Join(values, "|"))
 }
 
 // Times calls found for each position whose series is stored, with the ascending times of its
