@@ -99,9 +99,15 @@ func (d *deduplication) gather() {
 			c.claimed = append(c.claimed, claimedRow{time: d.Histograms[at].Timestamp, group: group, withheld: int32(i), at: at, histogram: true})
 		}
 	}
-	slices.SortStableFunc(c.claimed, func(a, b claimedRow) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.time, b.time)) })
+	if !slices.IsSortedFunc(c.claimed, byGroupAndTime) {
+		slices.SortStableFunc(c.claimed, byGroupAndTime)
+	}
 	d.deal()
 	d.asked.Series, d.asked.LabelsOf = c.series, d.releasedLabels
+}
+
+func byGroupAndTime(a, b claimedRow) int {
+	return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.time, b.time))
 }
 
 // deal gives each series its samples. Those after a long pause get a series of their own.

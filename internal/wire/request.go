@@ -2,6 +2,7 @@ package wire
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/quorate/quorate/internal/tenant/ledger"
 )
@@ -76,8 +77,13 @@ func (r *WriteRequest) RowsOf(position int) (from, to RequestSeries) {
 }
 
 // Without returns a copy that lacks the marked rows. Its series keep their positions, by which Labels finds them.
+// Without any marks, it shares the columns.
 func (r *WriteRequest) Without(floats, histograms, exemplars []bool) *WriteRequest {
 	out := *r
+	if !slices.Contains(floats, true) && !slices.Contains(histograms, true) && !slices.Contains(exemplars, true) {
+		out.Series = slices.Clone(r.Series)
+		return &out
+	}
 	out.Series, out.StartTimestamps, out.Histograms, out.Exemplars = make([]RequestSeries, 0, len(r.Series)), nil, nil, nil
 	out.Timestamps, out.Values = make([]int64, 0, len(r.Timestamps)), make([]float64, 0, len(r.Values))
 	for i := range r.Series {

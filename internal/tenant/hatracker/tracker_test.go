@@ -297,3 +297,13 @@ func TestHeartbeatsReportWhatIsStoredOfTheElectedServer(t *testing.T) {
 	require.Equal(t, metasvc.SampleSpan{Start: origin, End: origin + 3*step + 1}, pairs[0].StoredSpan())
 	require.Equal(t, step/3, pairs[0].Age.Milliseconds())
 }
+
+func TestAForgottenSeriesIsNotFoundByTheOneBeforeIt(t *testing.T) {
+	previous, next := newSeries(1), newSeries(2)
+	part, c := tablePart{series: map[uint64]*series{2: next}}, &claim{hearing: &hearing{previous: previous}}
+	require.Same(t, next, part.find(2, c))
+	delete(part.series, 2)
+	require.Same(t, next, part.find(2, c), "the map is not needed")
+	next.forget()
+	require.Nil(t, part.find(2, c))
+}
