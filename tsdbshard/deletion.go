@@ -70,6 +70,7 @@ func (st *state) addTombstone(t *tombstone.Tombstone) {
 	st.tombstones = append(slices.Clip(st.tombstones), t)
 	forgetNewest(st.table, t.Series)
 	st.noteForgotten()
+	st.noteDelete(t)
 }
 
 // forgetNewest clears the newest samples of series.

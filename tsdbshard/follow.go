@@ -3,10 +3,12 @@ package tsdbshard
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // Follower reads log entries that a shard has applied, for somebody who follows the writes
@@ -19,18 +21,30 @@ type Follower struct {
 	// series has the position of each series of from in the definitions of to.
 	series map[wire.RowSeries]int
 	labels []byte
+	// gone has the later deletes of each series of from that has any.
+	gone map[wire.RowSeries]tombstone.List
+}
+
+// entryFate is what a shard knows about the rows of an applied entry.
+type entryFate struct {
+	refused []refusedPart
+	// deletes are the tenant's deletes since the entry.
+	deletes tombstone.List
+	// known means that both lists are complete.
+	known  bool
+	series seriestable.Catalog
 }
 
 // Followed is what an applied entry has for a tenant.
 type Followed struct {
-	// Batches has the rows that were stored. Each series is defined by its labels. The
-	// batches are encoded, and belong to the caller.
+	// Batches has the rows that were stored and not deleted since. Each series is defined by its labels.
+	// The batches are encoded, and belong to the caller.
 	Batches [][]byte
 	// Bytes is the size of Batches.
 	Bytes int
 	// Times has the times of all rows if there are no Batches, because they would be too large or
-	// because the shard no longer knows which rows it has refused. What was stored of them must be
-	// read from a view.
+	// because the shard no longer knows which rows it has refused or deleted. What is stored of them
+	// must be read from a view.
 	Times TimeSpan
 }
 
@@ -53,7 +67,7 @@ func (s TimeSpan) Empty() bool { return s.Min > s.Max }
 
 // NewFollower returns a Follower of a tenant's writes to the shard.
 func NewFollower(s *Shard, tenant quorate.TenantID) *Follower {
-	return &Follower{shard: s, tenant: tenant, series: make(map[wire.RowSeries]int)}
+	return &Follower{shard: s, tenant: tenant, series: make(map[wire.RowSeries]int), gone: make(map[wire.RowSeries]tombstone.List)}
 }
 
 // Read reads an entry that the shard has applied.
@@ -66,7 +80,7 @@ func (f *Follower) Read(e quorate.LogEntry) (found Followed, err error) {
 	if entry.Kind != wire.KindWrite {
 		return found, nil
 	}
-	parts, known, series, err := f.state(e.Index)
+	fate, err := f.fateOf(e.Index)
 	if err != nil {
 		return found, err
 	}
@@ -79,32 +93,77 @@ func (f *Follower) Read(e quorate.LogEntry) (found Followed, err error) {
 			return found, fmt.Errorf("follow entry %d: command %d: %w", e.Index, k, err)
 		}
 		times = times.Join(timesOf(&f.from))
-		if !known || found.Bytes > maxFollowedBytes {
+		if !fate.known || found.Bytes > maxFollowedBytes {
 			continue
 		}
-		f.keepStored(&series, parts, k)
+		if err := f.keepStored(&fate, k); err != nil {
+			return found, err
+		}
 		if f.to.Rows() > 0 {
 			const perRow = 24 // is usually enough for what is not a label
 			found.Batches = append(found.Batches, f.to.Append(make([]byte, 0, len(c)+len(f.labels)+perRow*f.to.Rows())))
 			found.Bytes += len(found.Batches[len(found.Batches)-1])
 		}
 	}
-	if !known || found.Bytes > maxFollowedBytes {
+	if !fate.known || found.Bytes > maxFollowedBytes {
 		return Followed{Times: times}, nil
 	}
 	return found, nil
 }
 
-// state returns what the shard has refused of an entry, whether it still knows that, and
-// the labels of its series.
-func (f *Follower) state(index uint64) (parts []refusedPart, known bool, series seriestable.Catalog, err error) {
+// locked calls read with the shard's state, under its read lock.
+func (f *Follower) locked(read func(st *state)) error {
 	s := f.shard
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.st == nil {
-		return nil, false, series, fmt.Errorf("follow set %v: %w", s.cfg.Set, ErrNotOpen)
+		return fmt.Errorf("follow set %v: %w", s.cfg.Set, ErrNotOpen)
 	}
-	return s.st.refusals.of(index), index > s.st.refusals.after, s.st.table.Catalog(), nil
+	read(s.st)
+	return nil
+}
+
+func (f *Follower) fateOf(index uint64) (fate entryFate, err error) {
+	err = f.locked(func(st *state) {
+		fate = entryFate{refused: st.refusals.of(index), series: st.table.Catalog()}
+		fate.deletes, fate.known = st.deletes.after(f.tenant, index)
+		fate.known = fate.known && index > st.refusals.after
+	})
+	return fate, err
+}
+
+// findDeleted sets f.gone for all series of f.from that some deletes have selected.
+func (f *Follower) findDeleted(deletes tombstone.List) error {
+	if clear(f.gone); len(deletes) == 0 {
+		return nil
+	}
+	refs := make(map[wire.RowSeries]uint32)
+	for _, of := range slices.Concat(f.from.Series, f.from.HistogramSeries, f.from.ExemplarSeries) {
+		if _, defined := of.Definition(); !defined {
+			refs[of] = uint32(of.Ref())
+		}
+	}
+	err := f.locked(func(st *state) {
+		tn := st.table.FindTenant(f.tenant)
+		for i := 0; i < len(f.from.Definitions) && tn != nil; i++ {
+			if ref, ok := st.table.Find(tn, f.from.Definitions[i]); ok {
+				refs[wire.ByDefinition(i)] = ref
+			}
+		}
+	})
+	for of, ref := range refs {
+		if gone := deletes.Of(ref); len(gone) > 0 {
+			f.gone[of] = gone
+		}
+	}
+	return err
+}
+
+// isDeleted reports whether a row of f.from has been deleted. Exemplars go as in undeletedExemplars.
+func (f *Follower) isDeleted(section wire.Section, of wire.RowSeries, at int64) bool {
+	return slices.ContainsFunc(f.gone[of], func(t *tombstone.Tombstone) bool {
+		return at <= t.MaxTime && (at >= t.MinTime || section == wire.SectionExemplars)
+	})
 }
 
 func timesOf(b *wire.Batch) TimeSpan {
@@ -117,20 +176,23 @@ func timesOf(b *wire.Batch) TimeSpan {
 	return span
 }
 
-// keepStored copies the rows that were not refused to f.to, with the labels of their series.
-func (f *Follower) keepStored(series *seriestable.Catalog, parts []refusedPart, command int) {
-	from, to := &f.from, &f.to
+// keepStored copies the rows that were neither refused nor deleted to f.to, with the labels of their series.
+func (f *Follower) keepStored(fate *entryFate, command int) error {
+	if err := f.findDeleted(fate.deletes); err != nil {
+		return err
+	}
+	from, to, parts := &f.from, &f.to, fate.refused
 	to.Reset(f.tenant, 0)
 	clear(f.series)
 	f.labels = f.labels[:0]
-	stored := func(section wire.Section, row int, of wire.RowSeries) (wire.RowSeries, bool) {
-		if refuses(parts, command, section, row) {
+	stored := func(section wire.Section, row int, of wire.RowSeries, at int64) (wire.RowSeries, bool) {
+		if refuses(parts, command, section, row) || f.isDeleted(section, of, at) {
 			return 0, false
 		}
-		return wire.ByDefinition(f.define(series, of)), true
+		return wire.ByDefinition(f.define(&fate.series, of)), true
 	}
 	for i, of := range from.Series {
-		if of, ok := stored(wire.SectionFloats, i, of); ok {
+		if of, ok := stored(wire.SectionFloats, i, of, from.Timestamps[i]); ok {
 			to.Series = append(to.Series, of)
 			to.Timestamps = append(to.Timestamps, from.Timestamps[i])
 			to.Values = append(to.Values, from.Values[i])
@@ -140,7 +202,7 @@ func (f *Follower) keepStored(series *seriestable.Catalog, parts []refusedPart, 
 		}
 	}
 	for i, of := range from.HistogramSeries {
-		if of, ok := stored(wire.SectionHistograms, i, of); ok {
+		if of, ok := stored(wire.SectionHistograms, i, of, from.HistogramTimestamps[i]); ok {
 			to.HistogramSeries = append(to.HistogramSeries, of)
 			to.HistogramTimestamps = append(to.HistogramTimestamps, from.HistogramTimestamps[i])
 			to.Histograms = append(to.Histograms, from.Histograms[i])
@@ -150,7 +212,7 @@ func (f *Follower) keepStored(series *seriestable.Catalog, parts []refusedPart, 
 		}
 	}
 	for i, of := range from.ExemplarSeries {
-		if of, ok := stored(wire.SectionExemplars, i, of); ok {
+		if of, ok := stored(wire.SectionExemplars, i, of, from.ExemplarTimestamps[i]); ok {
 			to.ExemplarSeries = append(to.ExemplarSeries, of)
 			to.ExemplarTimestamps = append(to.ExemplarTimestamps, from.ExemplarTimestamps[i])
 			to.ExemplarValues = append(to.ExemplarValues, from.ExemplarValues[i])
@@ -162,6 +224,7 @@ func (f *Follower) keepStored(series *seriestable.Catalog, parts []refusedPart, 
 			to.Metadata = append(to.Metadata, m)
 		}
 	}
+	return nil
 }
 
 // define returns the position of a series in the definitions of f.to.

@@ -76,7 +76,7 @@ func limitOf(hints *storage.LabelHints) int {
 
 // matchingValues returns the labels of a name that the live matching series have.
 func (r *indexReader) matchingValues(ctx context.Context, name string, matchers []*labels.Matcher) (ids []uint32, _ error) {
-	series, err := selection.Select(ctx, r, selection.OrAll(matchers))
+	series, err := selection.Listed(ctx, r, selection.OrAll(matchers))
 	if err == nil {
 		ids, err = r.valuesOf(ctx, series, name)
 	}
@@ -153,7 +153,7 @@ func (r *indexReader) LabelNames(ctx context.Context, matchers ...*labels.Matche
 	if len(matchers) > 0 {
 		return selection.LabelNames(ctx, r, matchers)
 	}
-	series, err := selection.Select(ctx, r, selection.OrAll(nil))
+	series, err := selection.Listed(ctx, r, selection.OrAll(nil))
 	if err != nil {
 		return nil, fmt.Errorf("label names: %w", err)
 	}

@@ -89,6 +89,11 @@ func (r *indexReader) Live(ctx context.Context, series selection.Set) (selection
 	if !r.hasRange() {
 		return series, nil
 	}
+	return r.lived(ctx, series)
+}
+
+// lived returns those of some series whose lifetimes overlap the reader's range.
+func (r *indexReader) lived(ctx context.Context, series selection.Set) (selection.Set, error) {
 	live, files := r.knownLive(series), r.loadedFiles()
 	if len(files) == 0 || live.Count() == series.Count() {
 		return live, nil
@@ -189,23 +194,32 @@ func (r *indexReader) loadLifetimes(ctx context.Context, f *blockFile, series se
 		}
 		// The range of a page stands for its rows if it is in an archive, or cannot be read. Whoever
 		// needs its samples gets that error.
-		end := i + 1
+		end, guessed := i+1, true
 		if rows = append(rows[:0], p); !local {
 			rows[0], end = f.lifetimes.stripeFrom(i)
 		} else if exact, err := f.delta.AppendRowSpans(rows[:0], i); err == nil {
-			rows = exact
+			rows, guessed = exact, false
 		}
-		v.shard.mu.Lock()
-		l := &v.st.lifetimes
-		for _, row := range rows {
-			for ref := row.FirstRef; ref < min(row.EndRef, v.catalog.Next()); ref++ {
-				l.add(ref, l.clock.Lifetime(row.MinTime, row.MaxTime))
-			}
-		}
-		v.shard.mu.Unlock()
+		v.addLifetimes(rows, guessed)
 		for added := i; added < end; added++ {
 			f.lifetimes.added[added].Store(true)
 		}
 	}
 	return nil
+}
+
+// addLifetimes extends the lifetimes of some series. If the spans are guessed, they may include a series
+// that was deleted before the block was written. Such a series has no newest sample.
+func (v *View) addLifetimes(spans []selection.Span, guessed bool) {
+	v.shard.mu.Lock()
+	defer v.shard.mu.Unlock()
+	l := &v.st.lifetimes
+	for _, span := range spans {
+		for ref := span.FirstRef; ref < min(span.EndRef, v.catalog.Next()); ref++ {
+			l.add(ref, l.clock.Lifetime(span.MinTime, span.MaxTime))
+			if guessed && v.st.table.Row(ref).Kind() == seriestable.KindNone {
+				v.st.marks.doubt(ref)
+			}
+		}
+	}
 }

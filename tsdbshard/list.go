@@ -32,7 +32,7 @@ var spareBlocks = sync.Pool{New: func() any { return new([listedPages]listedBloc
 // List sends the series of a tenant that match and have samples in [mint, maxt], ms.
 // Each page is valid until send returns.
 func (v *View) List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, pool *workers.Pool, send func(*listing.Page) error) error {
-	selected, err := selection.Select(ctx, &indexReader{tv: v.tenantIn(tenant, mint, maxt)}, matchers)
+	selected, err := selection.Listed(ctx, &indexReader{tv: v.tenantIn(tenant, mint, maxt)}, matchers)
 	if err != nil {
 		return err
 	}

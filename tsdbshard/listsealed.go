@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/listing"
@@ -24,17 +23,15 @@ type sealedLister struct {
 
 var spareListers = sync.Pool{New: func() any { return new(sealedLister) }}
 
-// List is View.List. It reads only the index.
+// List is View.List. It reads only the index, and the series that deletions have cut.
 func (v *SealedView) List(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, _ *workers.Pool, send func(*listing.Page) error) error {
-	if v.masks.of(tenant) != nil {
-		return v.listMasked(ctx, tenant, mint, maxt, matchers, send)
-	}
 	t := v.block.TenantIn(tenant, mint, maxt)
+	v.masked(t, tenant) // its index then knows the deleted series
 	series, err := t.SeriesReader(nil, true)
 	if err != nil {
 		return err
 	}
-	live, err := selection.Select(ctx, series.Index().(selection.Index), matchers)
+	live, err := selection.Listed(ctx, series.Index().(selection.Index), matchers)
 	if err != nil {
 		return err
 	}
@@ -81,13 +78,4 @@ func (l *sealedLister) write(series *block.SeriesReader, ref uint32) (err error)
 	}
 	l.page.End()
 	return nil
-}
-
-func (v *SealedView) listMasked(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers []*labels.Matcher, send func(*listing.Page) error) (err error) {
-	q, err := selection.NewQuerier(v.TenantIn(tenant, mint, maxt), mint, maxt)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, q.Close()) }()
-	return listing.Send(q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt, Func: "series"}, matchers...), send)
 }

@@ -80,6 +80,9 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 		}
 		tn.Info.Add(r.MinTime, r.MaxTime)
 	}
+	for _, t := range m.Tombstones {
+		st.noteDelete(t)
+	}
 	st.filesNext = m.Next
 	st.noteForgotten() // the files do not record earlier deletes
 	return st, nil

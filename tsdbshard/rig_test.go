@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -332,7 +333,7 @@ func families(t failer, tv TenantReader, family string) map[string]metadata.Meta
 // statsOf returns a tenant's statistics.
 func statsOf(t failer, tv TenantReader, limit int) *tsdb.Stats {
 	t.Helper()
-	s, err := tv.Stats("__name__", limit)
+	s, err := cardinality.StatsOf(context.Background(), tv, "__name__", limit)
 	require.NoError(t, err)
 	return s
 }

@@ -42,7 +42,9 @@ func (v *SealedView) masked(t *block.CanonicalTenant, id quorate.TenantID) Tenan
 	if mask == nil {
 		return t
 	}
-	return &maskedTenant{CanonicalTenant: t, mask: mask}
+	masked := &maskedTenant{CanonicalTenant: t, mask: mask}
+	t.SetMask(masked)
+	return masked
 }
 
 // Close releases the file. A second Close does nothing.
@@ -84,6 +86,7 @@ func (m *sealedMasks) of(id quorate.TenantID) *tenantMask {
 // were needed.
 type tenantMask struct {
 	deletions []wire.NumberedDeletion
+	series    maskedSeries
 
 	mu       sync.Mutex
 	resolved bool

@@ -32,6 +32,8 @@ type state struct {
 	afterFreeze uint64
 	changes     changes
 	refusals    refusals
+	deletes     recentDeletes
+	marks       deletedMarks
 	table       *seriestable.Table
 	lifetimes   lifetimes
 	memo        selection.Memo // of the table; the first view creates it

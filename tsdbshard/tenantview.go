@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 )
@@ -27,11 +28,9 @@ type TenantReader interface {
 	// Metadata returns the metadata of one metric family, or of all if family is empty.
 	// The keys are the names under which it is stored: see wire.Metadata.
 	Metadata(family string) (map[string]metadata.Metadata, error)
-	// Stats returns the data of Prometheus' status/tsdb: the number of series, the time
-	// range of the samples (0 and 0 if there are none), and four lists with their limit
-	// largest entries. The first list is about the values of the given label.
-	Stats(label string, limit int) (*tsdb.Stats, error)
-	// NumSeries returns the number of the tenant's series.
+	// CountLabels leaves out the deleted series.
+	cardinality.CountedIndex
+	// NumSeries returns the number of the tenant's series, including those without samples.
 	NumSeries() uint64
 }
 

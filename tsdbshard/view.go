@@ -116,8 +116,8 @@ func (v *View) Tenant(id quorate.TenantID) TenantReader { return v.tenant(id) }
 // TenantIn is Tenant for readers that need only the samples in [mint, maxt], ms, both
 // inclusive. Most samples outside are neither read nor decoded. Those that are still
 // returned may be incomplete, so use only queriers of that range, which leave them out.
-// Lists of labels leave out the series that did not live in the range. Postings, exemplars,
-// metadata and statistics are the same as those of Tenant.
+// Lists of labels and counts leave out the series that did not live in the range. Postings,
+// exemplars and metadata are the same as those of Tenant.
 func (v *View) TenantIn(id quorate.TenantID, mint, maxt int64) TenantReader {
 	return v.tenantIn(id, mint, maxt)
 }

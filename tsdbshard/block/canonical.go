@@ -1,6 +1,7 @@
 package block
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -105,6 +107,7 @@ type CanonicalTenant struct {
 	// mint and maxt, both inclusive, are the time range of the chunks that the index
 	// returns.
 	mint, maxt int64
+	mask       Mask // nil if nothing is deleted
 
 	mu    sync.Mutex
 	known bool // names were read
@@ -112,6 +115,15 @@ type CanonicalTenant struct {
 }
 
 var _ tsdb.BlockReader = (*CanonicalTenant)(nil)
+
+// Mask knows what has been deleted from a tenant since the block was written.
+type Mask interface {
+	// Undeleted is that of selection.Index, for a closed range in ms.
+	Undeleted(ctx context.Context, series selection.Set, mint, maxt int64) (selection.Set, error)
+}
+
+// SetMask makes lists and counts leave out the deleted series. Call it before the first read.
+func (t *CanonicalTenant) SetMask(m Mask) { t.mask = m }
 
 // Index returns a reader of the tenant's series.
 func (t *CanonicalTenant) Index() (tsdb.IndexReader, error) {

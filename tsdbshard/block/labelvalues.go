@@ -35,10 +35,13 @@ func (r *indexReader) labelValues(ctx context.Context, name string, hints *stora
 		limit = min(limit, hints.Limit)
 	}
 	byOthers := slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name != name })
-	if !byOthers && r.liveFilter() == nil {
+	if !byOthers && r.listsAll() {
 		return r.matchingValues(ctx, n, matchers, limit)
 	}
 	series, live, err := selection.Candidates(ctx, r, selection.OrAll(matchers))
+	if err == nil {
+		series, err = r.Undeleted(ctx, series)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +81,12 @@ func (r *indexReader) matchingValues(ctx context.Context, n *nameEntry, matchers
 func (r *indexReader) liveNames(ctx context.Context) ([]string, error) {
 	names := make([]string, 0, len(r.names))
 	var search *listSearch
-	if r.liveFilter() != nil {
-		search = r.listSearch(r.Scope(0), false)
+	if !r.listsAll() {
+		series, err := r.Undeleted(ctx, r.Scope(0))
+		if err != nil {
+			return nil, err
+		}
+		search = r.listSearch(series, false)
 	}
 	for _, n := range r.names {
 		live := search == nil

@@ -152,6 +152,17 @@ func (r *indexReader) Live(ctx context.Context, series selection.Set) (selection
 	return series, nil
 }
 
+// Undeleted implements selection.Index.
+func (r *indexReader) Undeleted(ctx context.Context, series selection.Set) (selection.Set, error) {
+	if r.t.mask == nil {
+		return series, nil
+	}
+	return r.t.mask.Undeleted(ctx, series, r.t.mint, r.t.maxt)
+}
+
+// listsAll reports whether all series are live, and none is deleted.
+func (r *indexReader) listsAll() bool { return r.t.mask == nil && r.liveFilter() == nil }
+
 // live returns the live ones of some series.
 func (l *liveFilter) live(ctx context.Context, series selection.Set) (live selection.Set, err error) {
 	for _, run := range series {

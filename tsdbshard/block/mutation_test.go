@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
@@ -68,7 +69,7 @@ func digestCanonical(ctx context.Context, data []byte) (uint64, error) {
 func digestTenant(ctx context.Context, t *CanonicalTenant, say func(...any)) error {
 	metadata, err := t.Metadata("")
 	say(t.Meta(), t.NumSeries(), metadata)
-	stats, statsErr := t.Stats("job", 10)
+	stats, statsErr := cardinality.StatsOf(ctx, t, "job", 10)
 	if statsErr == nil {
 		say(*stats.IndexPostingStats)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -105,7 +106,7 @@ func TestStatsCountWhatTheSeriesHave(t *testing.T) {
 			}
 		}
 		want := postings.Stats("job", 1000, labels.SizeOfLabels)
-		got, err := c.Tenant(tenant).Stats("job", 1000)
+		got, err := cardinality.StatsOf(t.Context(), c.Tenant(tenant), "job", 1000)
 		require.NoError(t, err)
 		require.Equal(t, n, got.NumSeries)
 		require.Equal(t, n, c.Tenant(tenant).NumSeries())
@@ -115,7 +116,7 @@ func TestStatsCountWhatTheSeriesHave(t *testing.T) {
 		require.ElementsMatch(t, want.CardinalityLabelStats, p.CardinalityLabelStats)
 		require.ElementsMatch(t, want.LabelValueStats, p.LabelValueStats)
 		require.ElementsMatch(t, want.LabelValuePairsStats, p.LabelValuePairsStats)
-		short, err := c.Tenant(tenant).Stats("job", 3)
+		short, err := cardinality.StatsOf(t.Context(), c.Tenant(tenant), "job", 3)
 		require.NoError(t, err)
 		require.Equal(t, p.LabelValuePairsStats[:3], short.IndexPostingStats.LabelValuePairsStats)
 	}
@@ -133,7 +134,7 @@ func TestAnUnknownTenantIsEmpty(t *testing.T) {
 	exemplars, err := tenant.ExemplarQuerier().Select(0, math.MaxInt64, nil)
 	require.NoError(t, err)
 	require.Empty(t, exemplars)
-	stats, err := tenant.Stats("job", 10)
+	stats, err := cardinality.StatsOf(t.Context(), tenant, "job", 10)
 	require.NoError(t, err)
 	require.Zero(t, stats.NumSeries)
 }

@@ -29,7 +29,7 @@ type Layer interface {
 	// Metadata returns the metadata of one metric family, or of all families if family
 	// is empty.
 	Metadata(ctx context.Context, tenant quorate.TenantID, family string) (map[string]metadata.Metadata, error)
-	// Stats is tsdbshard.TenantReader's.
+	// Stats is cardinality.StatsOf.
 	Stats(ctx context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error)
 	// Count counts the series that match. Each list has up to q.Limit entries.
 	Count(ctx context.Context, tenant quorate.TenantID, q cardinality.Question) (*cardinality.Part, error)

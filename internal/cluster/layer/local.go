@@ -3,7 +3,6 @@ package layer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/exemplar"
@@ -64,8 +63,8 @@ func (l Local) Metadata(_ context.Context, tenant quorate.TenantID, family strin
 }
 
 // Stats implements Layer.
-func (l Local) Stats(_ context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error) {
-	return l.view.Tenant(tenant).Stats(label, limit)
+func (l Local) Stats(ctx context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error) {
+	return cardinality.StatsOf(ctx, l.view.Tenant(tenant), label, limit)
 }
 
 // AnySeries implements Layer.
@@ -94,12 +93,8 @@ func anySeries(ctx context.Context, reader tsdbshard.TenantReader, matchers []*l
 // Count implements Layer.
 func (l Local) Count(ctx context.Context, tenant quorate.TenantID, q cardinality.Question) (*cardinality.Part, error) {
 	reader := l.view.Tenant(tenant)
-	counter, ok := reader.(tsdbshard.LabelCounter)
-	if !ok {
-		return nil, fmt.Errorf("count series: a view of type %T has no counts", l.view)
-	}
 	c := cardinality.NewCounter(q.Label, q.Limit)
-	series, err := counter.CountLabels(ctx, q.Matchers, c.Add)
+	series, err := reader.CountLabels(ctx, q.Matchers, c.Add)
 	if err != nil {
 		return nil, err
 	}

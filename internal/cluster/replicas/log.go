@@ -31,7 +31,7 @@ type LogPart struct {
 	// Stored is a time range (ms) of which the log does not say what was stored. It must be
 	// read from a view, before Batches. It is empty if the log says everything.
 	Stored tsdbshard.TimeSpan
-	// Batches have the rows that were stored. Each series is defined by its labels.
+	// Batches have the rows that were stored and not deleted since. Each series is defined by its labels.
 	Batches []wire.Batch
 	// End means that the log has nothing after this part yet, and Sealed that it never will.
 	End, Sealed bool
@@ -52,6 +52,12 @@ func (r *Replica) ReadLog(ctx context.Context, request *nodeproto.LogRequest) (*
 	defer cancel()
 	if err := r.group.AwaitApplied(waiting, request.GetAfter()); err != nil && waiting.Err() == nil {
 		return nil, r.classify(err)
+	}
+	// A replica that has lost the lead, or has just won it, may lack a deletion of what it would send.
+	if r.group.Status().AppliedIndex > request.GetAfter() {
+		if _, err := r.group.ConfirmRead(ctx); err != nil {
+			return nil, r.classify(err)
+		}
 	}
 	part := &nodeproto.LogPart{}
 	entries, through, err := r.group.Applied(request.GetAfter(), logPartBytes)

@@ -45,7 +45,7 @@ const sampledTogether = 256
 
 // Measure returns the costs of the series that match, or of all if there are no matchers.
 func Measure(ctx context.Context, ix selection.Index, matchers []*labels.Matcher) (Costs, error) {
-	series, err := selection.Select(ctx, ix, selection.OrAll(matchers))
+	series, err := selection.Listed(ctx, ix, selection.OrAll(matchers))
 	if err != nil || len(series) == 0 {
 		return Costs{}, err
 	}

@@ -19,6 +19,14 @@ func (o *Occurrences) Add(n uint32) {
 	o.pages[at][n%occurrencePage]++
 }
 
+// Of returns how often a number occurred.
+func (o *Occurrences) Of(n uint32) uint32 {
+	if at := int(n / occurrencePage); at < len(o.pages) && o.pages[at] != nil {
+		return o.pages[at][n%occurrencePage]
+	}
+	return 0
+}
+
 // Each calls visit with each number that occurred, in ascending order, until visit
 // returns an error.
 func (o *Occurrences) Each(visit func(n, count uint32) error) error {

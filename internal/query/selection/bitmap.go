@@ -23,6 +23,26 @@ func (b Bitmap) Add(start, end uint32) {
 	}
 }
 
+// Remove removes a number.
+func (b Bitmap) Remove(n uint32) { b[n/64] &^= 1 << (n % 64) }
+
+// Grown returns the bitmap with room for the numbers below limit. It may share b's memory.
+func (b Bitmap) Grown(limit uint32) Bitmap {
+	return append(b, make(Bitmap, max(int(limit/64)+1-len(b), 0))...)
+}
+
+// Among returns the numbers of a set that the bitmap has. The set may reach beyond its limit.
+func (b Bitmap) Among(s Set) (both Set) {
+	limit := 64 * uint32(len(b))
+	for i := 0; i < len(s) && s[i].Start < limit; i++ {
+		end := min(s[i].End, limit)
+		for n := b.First(s[i].Start, end); n < end; n = b.First(n+1, end) {
+			both = both.Append(n, n+1)
+		}
+	}
+	return both
+}
+
 // Has reports whether the bitmap has a number.
 func (b Bitmap) Has(n uint32) bool { return b[n/64]&(1<<(n%64)) != 0 }
 

@@ -20,6 +20,9 @@ type Index interface {
 	Own(series Set) Set
 	// Live returns those of some series that may have samples in the time range.
 	Live(ctx context.Context, series Set) (Set, error)
+	// Undeleted leaves out those of some series that have lost samples by a deletion, and have none left
+	// in the time range.
+	Undeleted(ctx context.Context, series Set) (Set, error)
 
 	// Lookup returns the labels with a name and one of some values, and the sum of their numbers of series.
 	Lookup(name string, values []string) (labels []uint32, series int, _ error)

@@ -29,7 +29,7 @@ type namesOfSeries struct {
 // LabelNames returns the label names of the live series that match, in order. The Memo keeps the names of
 // the series that the matchers have selected before. So mostly only new series are read.
 func LabelNames(ctx context.Context, r Reader, matchers []*labels.Matcher) ([]string, error) {
-	series, err := Select(ctx, r, matchers)
+	series, err := Listed(ctx, r, matchers)
 	if err != nil {
 		return nil, fmt.Errorf("label names: %w", err)
 	}

@@ -20,6 +20,15 @@ func Select(ctx context.Context, ix Index, matchers []*labels.Matcher) (Set, err
 	return ix.Live(ctx, series)
 }
 
+// Listed is Select for lists and counts, which read no samples. So it leaves out the deleted series.
+func Listed(ctx context.Context, ix Index, matchers []*labels.Matcher) (Set, error) {
+	series, err := Select(ctx, ix, matchers)
+	if err != nil {
+		return nil, err
+	}
+	return ix.Undeleted(ctx, series)
+}
+
 // Candidates is Select for a caller that needs the lifetimes of only a few series. live reports whether
 // the ended ones are left out anyway.
 func Candidates(ctx context.Context, ix Index, matchers []*labels.Matcher) (_ Set, live bool, err error) {

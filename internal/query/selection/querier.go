@@ -33,7 +33,7 @@ type querier struct {
 
 // Select returns the series that match.
 func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	selected, err := tsdb.NewBlockQuerier(selectedBlock{q.block, matchers}, q.mint, q.maxt)
+	selected, err := tsdb.NewBlockQuerier(selectedBlock{q.block, queryOf(hints, matchers)}, q.mint, q.maxt)
 	if err != nil {
 		return storage.ErrSeriesSet(err)
 	}
@@ -44,32 +44,47 @@ type chunkQuerier querier
 
 // Select returns the series that match.
 func (q *chunkQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
-	selected, err := tsdb.NewBlockChunkQuerier(selectedBlock{q.block, matchers}, q.mint, q.maxt)
+	selected, err := tsdb.NewBlockChunkQuerier(selectedBlock{q.block, queryOf(hints, matchers)}, q.mint, q.maxt)
 	if err != nil {
 		return storage.ErrChunkSeriesSet(err)
 	}
 	return selected.Select(ctx, sorted, hints, OrAll(nil)...)
 }
 
+// seriesQuery is the series that a call of Select asks for.
+type seriesQuery struct {
+	matchers []*labels.Matcher
+	// listed means that no samples are read.
+	listed bool
+}
+
+func queryOf(hints *storage.SelectHints, matchers []*labels.Matcher) seriesQuery {
+	return seriesQuery{matchers, hints != nil && hints.Func == "series"}
+}
+
 type selectedBlock struct {
 	tsdb.BlockReader
-	matchers []*labels.Matcher
+	query seriesQuery
 }
 
 // Index returns an index of the selected series.
 func (b selectedBlock) Index() (tsdb.IndexReader, error) {
 	r, err := ReaderOf(b.BlockReader)
-	return selectedIndex{r, b.matchers}, err
+	return selectedIndex{r, b.query}, err
 }
 
 type selectedIndex struct {
 	Reader
-	matchers []*labels.Matcher
+	query seriesQuery
 }
 
 // Postings returns all selected series.
 func (x selectedIndex) Postings(ctx context.Context, _ string, _ ...string) (index.Postings, error) {
-	series, err := Select(ctx, x.Reader, x.matchers)
+	find := Select
+	if x.query.listed {
+		find = Listed
+	}
+	series, err := find(ctx, x.Reader, x.query.matchers)
 	return series.Postings(), err
 }
 

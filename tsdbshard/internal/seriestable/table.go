@@ -68,11 +68,16 @@ func (t *Table) Prefetch(hashes []uint32) { t.index.Prefetch(hashes) }
 
 // Has reports whether a series is defined.
 func (t *Table) Has(tn *Tenant, canonical []byte) bool {
-	_, ok := t.find(t.Hash(tn, canonical), tn.Index, canonical)
+	_, ok := t.Find(tn, canonical)
 	return ok
 }
 
-// find returns the ref of a series.
+// Find returns the ref of a series, and whether it is defined.
+func (t *Table) Find(tn *Tenant, canonical []byte) (ref uint32, ok bool) {
+	return t.find(t.Hash(tn, canonical), tn.Index, canonical)
+}
+
+// find is Find for a caller that has the series' hash.
 func (t *Table) find(hash, tenantIndex uint32, canonical []byte) (ref uint32, ok bool) {
 	probe := t.index.Probe(hash)
 	for {

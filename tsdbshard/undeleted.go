@@ -1,0 +1,236 @@
+package tsdbshard
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/tsdb/chunks"
+
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/tsdbshard/block"
+	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
+)
+
+// A delete changes neither the index nor the lifetimes. So lists and counts, which read only these,
+// look for a remaining sample of each series that a delete has selected.
+
+// deletedMarks says which series of an open set have been deleted from since the state was loaded. It
+// outlasts the tombstones, as the lifetimes do. It is no logical state. The shard's lock guards it.
+type deletedMarks struct {
+	// doubtful has the series whose lifetimes may include deleted samples.
+	doubtful selection.Bitmap
+	// emptied has those of them that are known to have had no sample left after their last delete.
+	emptied selection.Bitmap
+}
+
+// doubt marks a series as doubtful, and forgets that it was emptied.
+func (m *deletedMarks) doubt(ref uint32) {
+	m.doubtful, m.emptied = m.doubtful.Grown(ref+1), m.emptied.Grown(ref+1)
+	m.doubtful.Add(ref, ref+1)
+	m.emptied.Remove(ref)
+}
+
+// noteDelete tells lists and followers of a tombstone. The table must have its series.
+func (st *state) noteDelete(t *tombstone.Tombstone) {
+	if len(t.Series) == 0 {
+		return
+	}
+	tn := st.table.Tenants()[st.table.TenantOf(t.Series[0].First)]
+	st.deletes.note(tn.ID, t)
+	whole := t.MinTime <= tn.Info.MinTime && tn.Info.MaxTime <= t.MaxTime
+	for _, run := range t.Series {
+		for ref := run.First; ref < run.End; ref++ {
+			st.marks.doubt(ref)
+		}
+		if whole {
+			st.marks.emptied.Add(run.First, run.End)
+		}
+	}
+}
+
+// Undeleted implements selection.Index. It also leaves out the series that never had a sample, since
+// they look like deleted ones once the tombstones are gone.
+func (r *indexReader) Undeleted(ctx context.Context, series selection.Set) (_ selection.Set, err error) {
+	if !r.hasRange() {
+		if series, err = r.lived(ctx, series); err != nil {
+			return nil, err
+		}
+	}
+	var doubtful, deleted selection.Set
+	r.locked(func(*seriestable.Table, *seriestable.Tenant) { doubtful = r.tv.view.st.marks.doubtful.Among(series) })
+	for refs := range doubtful.Batches(fetchAhead) {
+		emptied, unknown := r.judge(refs)
+		lacking, err := r.lacking(ctx, unknown)
+		if err != nil {
+			return nil, err
+		}
+		for _, ref := range slices.Sorted(slices.Values(append(emptied, lacking...))) {
+			deleted = deleted.Append(ref, ref+1)
+		}
+	}
+	return series.Without(deleted), nil
+}
+
+// hasLastDeleteLocked reports whether the view shows all of the tenant's deletes. Only then do the
+// marks of emptied series hold for it.
+func (r *indexReader) hasLastDeleteLocked() bool {
+	return r.tv.view.applied >= r.tv.view.st.deletes.tenants[r.tv.id].last
+}
+
+// judge returns those of some doubtful series that have no samples, and those that must be read. The
+// others have their newest sample in the range. A delete clears that sample, so it is not deleted.
+func (r *indexReader) judge(refs []uint32) (emptied, unknown []uint32) {
+	r.locked(func(t *seriestable.Table, _ *seriestable.Tenant) {
+		marks, current := &r.tv.view.st.marks, r.hasLastDeleteLocked()
+		for _, ref := range refs {
+			row := t.Row(ref)
+			switch written := row.Kind() != seriestable.KindNone; {
+			case written && r.tv.mint <= row.Time && row.Time <= r.tv.maxt:
+			case !written && current && marks.emptied.Has(ref):
+				emptied = append(emptied, ref)
+			default:
+				unknown = append(unknown, ref)
+			}
+		}
+	})
+	return emptied, unknown
+}
+
+// lacking returns those of some series that have no sample in the range. It marks those that have
+// none at all, so that the next list need not read them.
+func (r *indexReader) lacking(ctx context.Context, refs []uint32) ([]uint32, error) {
+	if len(refs) == 0 {
+		return nil, ctx.Err()
+	}
+	lacking, err := r.tv.withoutSample(ctx, refs)
+	if err != nil {
+		return nil, err
+	}
+	emptied, err := r.tv.view.tenant(r.tv.id).withoutSample(ctx, lacking)
+	if err != nil || len(emptied) == 0 {
+		return lacking, err
+	}
+	v := r.tv.view
+	v.shard.mu.Lock()
+	defer v.shard.mu.Unlock()
+	if r.hasLastDeleteLocked() {
+		for _, ref := range emptied {
+			v.st.marks.emptied.Add(ref, ref+1)
+		}
+	}
+	return lacking, nil
+}
+
+// withoutSample returns those of a few series that have no sample in the wanted time range.
+func (tv *TenantView) withoutSample(ctx context.Context, refs []uint32) ([]uint32, error) {
+	index := &indexReader{tv: tv}
+	index.fetch(refs)
+	search := sampleSearch{index: index, chunks: chunkReader{}, mint: tv.mint, maxt: tv.maxt}
+	return search.without(ctx, refs)
+}
+
+// maskedSeries has the series of a sealed tenant that deletions select, by their places in its index.
+type maskedSeries struct {
+	once sync.Once
+	// emptied are those with a deletion of the tenant's whole time, and doubtful the others.
+	emptied, doubtful selection.Set
+}
+
+func (s *maskedSeries) set(gone tombstone.List, has tsdb.BlockMeta) {
+	next := uint32(has.Stats.NumSeries)
+	emptied, doubtful := selection.NewBitmap(next, nil), selection.NewBitmap(next, nil)
+	for _, t := range gone {
+		of := doubtful
+		if t.MinTime <= has.MinTime && has.MaxTime-1 <= t.MaxTime {
+			of = emptied
+		}
+		for _, run := range t.Series {
+			of.Add(run.First-1, run.End-1) // a ref is a place plus 1
+		}
+	}
+	s.emptied = emptied.Set(0)
+	s.doubtful = doubtful.Set(0).Without(s.emptied)
+}
+
+var _ block.Mask = (*maskedTenant)(nil)
+
+// Undeleted implements block.Mask.
+func (t *maskedTenant) Undeleted(ctx context.Context, series selection.Set, mint, maxt int64) (selection.Set, error) {
+	gone, err := t.mask.tombstones(t.CanonicalTenant) //nolint:contextcheck // other queries wait for it, too
+	if err != nil {
+		return nil, err
+	}
+	masked := &t.mask.series
+	masked.once.Do(func() { masked.set(gone, t.Meta()) })
+	search := sampleSearch{mint: mint, maxt: maxt}
+	if search.index, err = t.Index(); err != nil { //nolint:contextcheck // the deletions are resolved
+		return nil, err
+	}
+	if search.chunks, err = t.Chunks(); err != nil {
+		return nil, err
+	}
+	var deleted selection.Set
+	for places := range series.Intersect(masked.doubtful).Batches(checkContextEvery) {
+		lacking, err := search.without(ctx, places)
+		if err != nil {
+			return nil, err
+		}
+		for _, place := range lacking {
+			deleted = deleted.Append(place, place+1)
+		}
+	}
+	return series.Without(masked.emptied).Without(deleted), nil
+}
+
+// sampleSearch looks for a sample of a series in a closed range, in ms. Its readers leave out the
+// deleted samples.
+type sampleSearch struct {
+	index      tsdb.IndexReader
+	chunks     tsdb.ChunkReader
+	mint, maxt int64
+
+	builder labels.ScratchBuilder // scratch
+	metas   []chunks.Meta         // scratch
+}
+
+// without returns those of some series that have no sample in the range.
+func (s *sampleSearch) without(ctx context.Context, series []uint32) (lacking []uint32, _ error) {
+	for _, number := range series {
+		found, err := s.finds(number)
+		if err != nil {
+			return nil, err
+		}
+		if !found {
+			lacking = append(lacking, number)
+		}
+	}
+	return lacking, ctx.Err()
+}
+
+// finds reports whether a series has a sample in the range. It decodes only a chunk that begins before
+// the range and ends after it.
+func (s *sampleSearch) finds(number uint32) (bool, error) {
+	if err := s.index.Series(positionOf(number), &s.builder, &s.metas); err != nil {
+		return false, err
+	}
+	for _, meta := range s.metas {
+		if !meta.OverlapsClosedInterval(s.mint, s.maxt) {
+			continue
+		}
+		if s.mint <= meta.MinTime || meta.MaxTime <= s.maxt {
+			return true, nil
+		}
+		_, samples, err := s.chunks.ChunkOrIterable(meta)
+		if err != nil {
+			return false, err
+		}
+		it := samples.Iterator(nil)
+		return it.Seek(s.mint) != chunkenc.ValNone && it.AtT() <= s.maxt, it.Err()
+	}
+	return false, nil
+}
