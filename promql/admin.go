@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
@@ -74,9 +75,24 @@ func (a *API) serveDeleteSeries(w http.ResponseWriter, r *http.Request) {
 		if err != nil || !tenant.Found {
 			break
 		}
-		err = a.config.Admin.DeleteSeries(r.Context(), tenant.ID, request.mint, request.maxt, matchers...)
+		err = a.deleteInTurn(r.Context(), tenant.ID, request, matchers)
 	}
 	a.done(w, err)
+}
+
+// deleteInTurn deletes by one selector. Matching it costs what a query does, so it waits for a query's
+// turn, and is listed. The list does not show the selector, which may name what must be forgotten.
+func (a *API) deleteInTurn(ctx context.Context, tenant quorate.TenantID, request selection, matchers []*labels.Matcher) error {
+	return a.active.list(ctx, &activeQuery{text: "delete_series", since: time.Now()}, nil, func(ctx context.Context) (int64, error) {
+		waiting, cancel := context.WithTimeout(ctx, a.config.Engine.Timeout)
+		defer cancel()
+		turn, err := a.turns.Insert(waiting, "")
+		if err != nil {
+			return 0, err
+		}
+		defer a.turns.Delete(turn)
+		return 0, a.config.Admin.DeleteSeries(ctx, tenant, request.mint, request.maxt, matchers...)
+	})
 }
 
 // parseDeletion is parseSelection without upstream's leniency, by which a lost time range deletes all samples.

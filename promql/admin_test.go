@@ -11,8 +11,10 @@ import (
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/querylog"
 	"github.com/quorate/quorate/promql"
 )
 
@@ -20,6 +22,8 @@ import (
 type admin struct {
 	asked   []string
 	failure error
+	// during, unless nil, is called while a deletion runs.
+	during func()
 }
 
 func (a *admin) DeleteSeries(_ context.Context, tenant quorate.TenantID, mint, maxt int64, matchers ...*labels.Matcher) error {
@@ -31,6 +35,9 @@ func (a *admin) DeleteSeries(_ context.Context, tenant quorate.TenantID, mint, m
 		to = "ever"
 	}
 	a.asked = append(a.asked, fmt.Sprintf("delete of tenant %v from %s to %s: %v", tenant, from, to, matchers))
+	if a.during != nil {
+		a.during()
+	}
 	return a.failure
 }
 
@@ -182,4 +189,16 @@ func TestAdminEndpointsAreOffUnlessEnabledAndAlwaysOnTheirOwnHandler(t *testing.
 	if r := s.get(t, "/api/v1/query?query=1"); r.code != http.StatusNotFound {
 		t.Errorf("the admin handler answers a query with %d", r.code)
 	}
+}
+
+func TestADeletionTakesTheTurnOfAQuery(t *testing.T) {
+	a := &admin{}
+	s := serve(t, withAdmin(a, true))
+	seen := make(chan querylog.Report, 1)
+	a.during = func() { seen <- s.api.Queries(func(...quorate.TenantID) bool { return true }) }
+	require.Equal(t, http.StatusNoContent, s.do(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series?match[]=secret", "").code)
+	report := <-seen
+	require.Equal(t, 1, report.Places.Taken)
+	require.Len(t, report.Running, 1)
+	require.Equal(t, "delete_series", report.Running[0].Query)
 }

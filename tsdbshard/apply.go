@@ -57,7 +57,9 @@ func (s *Shard) applyEntry(e *quorate.LogEntry) ([]any, error) {
 	case wire.KindSeal:
 		return s.applySeals(e.Index, entry.Commands)
 	case wire.KindDelete:
-		return s.applyDeletes(e.Index, entry.Commands)
+		return s.applyDeletes(e.Index, entry.Commands, s.matchDeletion)
+	case wire.KindDeleteSeries:
+		return s.applyDeletes(e.Index, entry.Commands, readDeletedSeries)
 	case wire.KindCompare:
 		return s.applyComparisons(e.Index, entry.Commands)
 	case wire.KindActivate, wire.KindMeta:

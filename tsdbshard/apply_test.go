@@ -288,7 +288,8 @@ func TestProtocol22EntriesThatStopTheReplica(t *testing.T) {
 	newer = newer[:len(newer)-4]
 	newer = binary.LittleEndian.AppendUint32(newer, crc32.Checksum(newer, crc32.MakeTable(crc32.Castagnoli)))
 	for says, data := range map[string][]byte{
-		"an unknown kind":    enc.Append(nil, wire.KindCompare+1, good),
+		"an unknown kind":    enc.Append(nil, wire.KindDeleteSeries+1, good),
+		"no deleted series":  enc.Append(nil, wire.KindDeleteSeries, []byte("x")),
 		"no comparison":      enc.Append(nil, wire.KindCompare, []byte("x")),
 		"an unknown version": newer,
 		"no seal":            enc.Append(nil, wire.KindSeal, []byte("x")),

@@ -14,7 +14,6 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
 	"github.com/quorate/quorate"
@@ -108,6 +107,9 @@ func (src *Sources) walkAsItIs(ctx context.Context, job *workers.Job, sink logic
 		defer src.Base.release()
 		m.base = &baseCursor{SeriesCursor: base.Series()}
 		m.baseBlock = base
+		if err := m.resolveDeletions(ctx); err != nil {
+			return err
+		}
 	}
 	if err := m.run(); err != nil {
 		return fmt.Errorf("walk set %v: %w", src.View.shard.cfg.Set, err)
@@ -141,7 +143,8 @@ type logicalMerger struct {
 	sink      logicalSink
 	base      *baseCursor // nil without a base
 	baseBlock *block.Canonical
-	purger    purger // of the base
+	purger    purger                              // of the base
+	deleted   map[quorate.TenantID]tombstone.List // from the base
 	flushed   *flushedRows
 	g         *gatherer
 	// Scratch space.
@@ -270,7 +273,7 @@ func (m *logicalMerger) addBase() error {
 	if !kept {
 		return m.base.advance()
 	}
-	gone := deletedFrom(m.src.Seal.Deletions, m.out.Tenant, m.out.Labels)
+	gone := m.deleted[m.out.Tenant].Of(uint32(m.base.Ref()))
 	for _, c := range m.base.Chunks() {
 		m.parts = append(m.parts, part{Chunk: c})
 	}
@@ -284,23 +287,24 @@ func (m *logicalMerger) addBase() error {
 	return m.base.advance()
 }
 
-// deletedFrom returns the tombstones of numbered deletions for one series.
-func deletedFrom(deletions []wire.NumberedDeletion, tenant quorate.TenantID, canonical []byte) tombstone.List {
-	var gone tombstone.List
-	var lset labels.Labels
-	for i := range deletions {
-		d := &deletions[i].Deletion
-		if d.Tenant != tenant {
+// resolveDeletions matches the seal's deletions in the base, unless reads have done so.
+func (m *logicalMerger) resolveDeletions(ctx context.Context) error {
+	m.deleted = make(map[quorate.TenantID]tombstone.List)
+	for i := range m.src.Seal.Deletions {
+		id := m.src.Seal.Deletions[i].Deletion.Tenant
+		if _, done := m.deleted[id]; done {
 			continue
 		}
-		if lset.IsEmpty() {
-			lset = labelsOf(canonical)
+		if err := m.yield(); err != nil {
+			return err
 		}
-		if matchesAnySet(lset, [][]*labels.Matcher{d.Matchers}) {
-			gone = append(gone, &tombstone.Tombstone{Index: deletions[i].ID, MinTime: d.MinTime, MaxTime: d.MaxTime})
+		r, err := m.src.Base.masks.mask(id, m.src.Seal.Deletions).resolve(ctx, m.baseBlock.Tenant(id))
+		if err = cmp.Or(blockError(err), r.unknown); err != nil {
+			return fmt.Errorf("walk set %v: %w", m.src.View.shard.cfg.Set, err)
 		}
+		m.deleted[id] = r.list
 	}
-	return gone
+	return nil
 }
 
 // finish merges the parts of the current series and sends it to the sink, unless

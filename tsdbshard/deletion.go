@@ -1,62 +1,135 @@
 package tsdbshard
 
 import (
-	"fmt"
-	"slices"
+	"context"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
-// DeleteResult is the result of one delete command (wire.Deletion).
+// DeleteResult is the result of one delete command (wire.DeletedSeries or wire.Deletion).
 type DeleteResult struct {
 	// Sealed reports that the set is sealed and nothing was deleted.
 	Sealed bool
-	// Series is the number of series that the matchers selected, with or without
+	// WrongRefs reports that a ref is not of the tenant, and nothing was deleted (PROTOCOL 20).
+	WrongRefs bool
+	// Series is the number of series that the command selected, with or without
 	// samples.
 	Series int
 }
 
-// applyDeletes applies a delete entry. It resolves the matchers before it takes the
-// lock, so that readers do not wait for regular expressions.
-func (s *Shard) applyDeletes(index uint64, commands [][]byte) ([]any, error) {
-	deletions, err := decodeCommands(commands, wire.DecodeDeletion)
+// DeleteCommands matches a deletion against the view's series. It returns one or more commands of
+// wire.KindDeleteSeries, which are valid only in the log of the view's shard.
+func (v *View) DeleteCommands(ctx context.Context, d *wire.Deletion) (commands [][]byte, _ error) {
+	series, err := v.matching(ctx, d.Tenant, d.IndexMatchers())
 	if err != nil {
 		return nil, err
 	}
-	results := make([]any, len(commands))
-	var added tombstone.List
-	for k := range deletions {
-		result := &DeleteResult{Sealed: s.st.bounds.State == quorate.SetSealed}
-		results[k] = result
-		if result.Sealed {
-			continue
-		}
-		d := &deletions[k]
-		series, err := s.selectSeries(d)
-		if err != nil {
-			return nil, fmt.Errorf("command %d: %w", k, err)
-		}
-		if result.Series = series.Count(); result.Series > 0 {
-			added = append(added, &tombstone.Tombstone{Index: index, MinTime: d.MinTime, MaxTime: d.MaxTime, Series: series})
-		}
+	command := wire.DeletedSeries{Deletion: d.Encoded()}
+	if len(series) == 0 {
+		return [][]byte{command.Append(nil)}, nil
+	}
+	for command.Refs = range series.Batches(wire.MaxDeletedSeries) {
+		commands = append(commands, command.Append(nil))
+	}
+	return commands, nil
+}
+
+// matching returns the refs of a tenant's series that match.
+func (v *View) matching(ctx context.Context, tenant quorate.TenantID, matchers []*labels.Matcher) (selection.Set, error) {
+	return matchingSeries(ctx, &indexReader{tv: v.tenant(tenant)}, matchers, 1)
+}
+
+// matchingSeries returns the positions in an index of the series that match, each minus an offset.
+func matchingSeries(ctx context.Context, index tsdb.IndexReader, matchers []*labels.Matcher, offset uint32) (series selection.Set, _ error) {
+	selected, err := tsdb.PostingsForMatchers(ctx, index, matchers...)
+	if err != nil {
+		return nil, err
+	}
+	for selected.Next() {
+		ref := uint32(selected.At()) - offset
+		series = series.Append(ref, ref+1)
+	}
+	return series, selected.Err()
+}
+
+// matchedDeletion is a delete command with its series.
+type matchedDeletion struct {
+	wire.EncodedDeletion
+	series tombstone.Runs
+}
+
+// readDeletedSeries decodes a command of wire.KindDeleteSeries.
+func readDeletedSeries(command []byte) (matchedDeletion, error) {
+	d, err := wire.DecodeDeletedSeries(command)
+	matched := matchedDeletion{EncodedDeletion: d.Deletion}
+	for _, ref := range d.Refs {
+		matched.series = matched.series.Add(ref)
+	}
+	return matched, err
+}
+
+// matchDeletion decodes and matches a command of wire.KindDelete. Only the apply goroutine calls it,
+// so the table does not change during the call.
+func (s *Shard) matchDeletion(command []byte) (matchedDeletion, error) {
+	d, err := wire.DecodeDeletion(command)
+	if err != nil {
+		return matchedDeletion{}, err
+	}
+	matchers := d.Matchers // a single blank one has selected all series in such entries
+	if len(matchers) > 1 {
+		matchers = d.IndexMatchers()
+	}
+	v := &View{shard: s, st: s.st, catalog: s.st.table.Catalog()}
+	series, err := v.matching(uncanceled{}, d.Tenant, matchers)
+	return matchedDeletion{d.Encoded(), tombstone.RunsOf(series)}, err
+}
+
+// applyDeletes applies a delete entry. It finds the series of the commands before it takes the lock.
+func (s *Shard) applyDeletes(index uint64, commands [][]byte, find func([]byte) (matchedDeletion, error)) ([]any, error) {
+	deletions, err := decodeCommands(commands, find)
+	if err != nil {
+		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st := s.st
-	for _, t := range added {
-		st.addTombstone(t)
-		st.changes.noteRange(index, t.MinTime, t.MaxTime)
+	results := make([]any, len(commands))
+	for k := range deletions {
+		result := s.st.applyDelete(index, &deletions[k])
+		if result.Series > 0 {
+			s.metrics.deletes.Inc()
+		}
+		results[k] = result
 	}
-	st.advance(index)
-	s.setTombstones(st.tombstones)
-	s.metrics.deletes.Add(float64(len(added)))
+	s.st.advance(index)
+	s.measureData(s.st)
+	s.setTombstones(s.st.tombstones)
 	return results, nil
+}
+
+func (st *state) applyDelete(index uint64, d *matchedDeletion) *DeleteResult {
+	tn := st.table.FindTenant(d.Tenant)
+	isForeign := func(ref uint32) bool {
+		return tn == nil || ref >= st.table.Next() || st.table.TenantOf(ref) != tn.Index
+	}
+	switch {
+	case st.bounds.State == quorate.SetSealed:
+		return &DeleteResult{Sealed: true}
+	case len(d.series) == 0:
+		return &DeleteResult{}
+	case d.series.Any(isForeign):
+		return &DeleteResult{WrongRefs: true}
+	}
+	st.addTombstone(&tombstone.Tombstone{Index: index, MinTime: d.MinTime, MaxTime: d.MaxTime, Series: d.series})
+	st.changes.noteRange(index, d.MinTime, d.MaxTime)
+	return &DeleteResult{Series: d.series.Count()}
 }
 
 // addTombstone adds a tombstone. If the live memcache has samples of the deleted series, it is
@@ -67,7 +140,7 @@ func (st *state) addTombstone(t *tombstone.Tombstone) {
 	if t.Series.Any(st.live.hasAny) {
 		st.freezeLive()
 	}
-	st.tombstones = append(slices.Clip(st.tombstones), t)
+	st.tombstones = st.tombstones.With(t)
 	forgetNewest(st.table, t.Series)
 	st.noteForgotten()
 	st.noteDelete(t)
@@ -80,26 +153,6 @@ func forgetNewest(t *seriestable.Table, series tombstone.Runs) {
 			t.SetNewest(ref, &seriestable.Newest{})
 		}
 	}
-}
-
-// selectSeries returns the series that a deletion's matchers select. Only the apply
-// goroutine calls it, so the table does not change during the call.
-func (s *Shard) selectSeries(d *wire.Deletion) (tombstone.Runs, error) {
-	v := &View{shard: s, st: s.st, catalog: s.st.table.Catalog()}
-	r := &indexReader{tv: v.tenant(d.Tenant)}
-	selected, err := tsdb.PostingsForMatchers(uncanceled{}, r, d.IndexMatchers()...)
-	if err != nil {
-		return nil, err
-	}
-	var series tombstone.Runs
-	for selected.Next() {
-		ref, err := r.ref(selected.At())
-		if err != nil {
-			return nil, err
-		}
-		series = series.Add(ref)
-	}
-	return series, selected.Err()
 }
 
 // uncanceled is the context of Apply's work, which nobody may cancel.

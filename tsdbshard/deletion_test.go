@@ -17,7 +17,17 @@ import (
 func (r *rig) delete(mint, maxt int64, matchers ...*labels.Matcher) *DeleteResult {
 	r.t.Helper()
 	d := wire.Deletion{Tenant: 1, MinTime: mint, MaxTime: maxt, Matchers: matchers}
-	return r.apply(wire.KindDelete, d.Append(nil))[0].(*DeleteResult)
+	return r.apply(wire.KindDeleteSeries, r.deleteCommands(&d)...)[0].(*DeleteResult)
+}
+
+// deleteCommands matches a deletion, as the leader does.
+func (r *rig) deleteCommands(d *wire.Deletion) [][]byte {
+	r.t.Helper()
+	v := r.view()
+	defer v.Close()
+	commands, err := v.DeleteCommands(uncanceled{}, d)
+	require.NoError(r.t, err)
+	return commands
 }
 
 func named(value string) *labels.Matcher {
@@ -370,12 +380,13 @@ func TestACommittedDeletionWithABlankMatcherIsApplied(t *testing.T) {
 		r := newRig(t, t.TempDir(), openRange(0, 100))
 		both := batchOf(1, 1).float(canonical("__name__", "a"), 1, 1).float(canonical("__name__", "b"), 1, 1)
 		r.write(&both.Batch)
-		require.Equal(t, deleted, r.delete(0, 100, matchers...).Series, kind)
+		d := wire.Deletion{Tenant: 1, MaxTime: 100, Matchers: matchers}
+		require.Equal(t, []any{&DeleteResult{Series: deleted}}, r.apply(wire.KindDelete, d.Append(nil)), kind)
 
 		r.write(&both.Batch)
 		r.seal(wire.Seal{Intent: 1})
 		sealed := r.canonical(nil)
-		left := dumpSealed(t, sealed, []wire.NumberedDeletion{{ID: 1, Deletion: wire.Deletion{Tenant: 1, MaxTime: 100, Matchers: matchers}}}, 1)
+		left := dumpSealed(t, sealed, []wire.NumberedDeletion{{ID: 1, Deletion: d.Encoded()}}, 1)
 		require.Len(t, left[1].samples, 2-deleted, kind)
 		require.NoError(t, sealed.Close())
 		require.NoError(t, r.shard.Close())

@@ -47,7 +47,7 @@ func (v *SealedView) Evaluation(ctx context.Context, tenant quorate.TenantID, pl
 	}
 	var gone tombstone.List
 	if mask := v.masks.of(tenant); mask != nil {
-		if gone, err = mask.tombstones(t); err != nil { //nolint:contextcheck // other queries wait for it, too
+		if gone, err = mask.tombstones(ctx, t); err != nil {
 			return nil, err
 		}
 	}

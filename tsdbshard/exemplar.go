@@ -59,10 +59,7 @@ func undeletedExemplars(list []exemplarRow, gone tombstone.List) []exemplarRow {
 	if len(gone) == 0 {
 		return list
 	}
-	last := gone[0].MaxTime
-	for _, t := range gone[1:] {
-		last = max(last, t.MaxTime)
-	}
+	last := gone.MaxTime()
 	return slices.DeleteFunc(list, func(e exemplarRow) bool { return e.t <= last })
 }
 
@@ -135,16 +132,6 @@ func (tv *TenantView) exemplarSeries() ([]uint32, error) {
 	slices.Sort(refs)
 	refs = slices.Compact(refs)
 	return slices.DeleteFunc(refs, func(ref uint32) bool { return v.catalog.TenantOf(ref) != tv.tenant.Index }), nil
-}
-
-// matchesAnySet reports whether labels match all matchers of one of the sets.
-func matchesAnySet(lset labels.Labels, sets [][]*labels.Matcher) bool {
-	for _, set := range sets {
-		if !slices.ContainsFunc(set, func(m *labels.Matcher) bool { return !m.Matches(lset.Get(m.Name)) }) {
-			return true
-		}
-	}
-	return false
 }
 
 // labelsOf decodes canonical labels.

@@ -237,3 +237,13 @@ func (m *model) dump(tenants ...quorate.TenantID) dump {
 	}
 	return d
 }
+
+// matchesAnySet reports whether labels match all matchers of one of the sets.
+func matchesAnySet(lset labels.Labels, sets [][]*labels.Matcher) bool {
+	for _, set := range sets {
+		if !slices.ContainsFunc(set, func(m *labels.Matcher) bool { return !m.Matches(lset.Get(m.Name)) }) {
+			return true
+		}
+	}
+	return false
+}

@@ -26,6 +26,8 @@ func FuzzApply(f *testing.F) {
 	f.Add(uint8(wire.KindSeal), seal, seal)
 	d := wire.Deletion{Tenant: 1, MinTime: 1, MaxTime: 2, Matchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "__name__", "a")}}
 	f.Add(uint8(wire.KindDelete), d.Append(nil), d.Append(nil))
+	matched := wire.DeletedSeries{Deletion: d.Encoded(), Refs: []uint32{0}}
+	f.Add(uint8(wire.KindDeleteSeries), matched.Append(nil), matched.Append(nil))
 	for _, h := range testHistograms() {
 		b := batchOf(1, 1).histogram(metricA(), 3, 1, h.H, h.FH)
 		f.Add(uint8(wire.KindWrite), b.Append(nil), everything(5).Append(nil))

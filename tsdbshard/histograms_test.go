@@ -93,7 +93,7 @@ func TestSummariesSpareHistogramsAndBuckets(t *testing.T) {
 	require.Equal(t, [2]int{2, 2}, read(whole))
 
 	for plan, fetched := range map[*kernel.Plan]int{whole: 0, latencyPlan(): 1} {
-		refs, err := file.sampled(file.block.Tenant(1), 1, []uint32{1}, nil, plan)
+		refs, err := file.sampled(t.Context(), file.block.Tenant(1), 1, []uint32{1}, nil, plan)
 		require.NoError(t, err)
 		require.Len(t, refs, fetched)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/tsdbshard/block"
 	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
+	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // GenesisPayload returns the payload of a shard's first manifest: the given bounds,
@@ -32,7 +33,8 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	}
 	st := &state{
 		bounds: m.Bounds, seal: m.Seal, applied: index, loadedIndex: index, manifestIndex: index,
-		lastWrite: m.LastWrite, changes: newChanges(m.Bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{}, tombstones: m.Tombstones,
+		lastWrite: m.LastWrite, changes: newChanges(m.Bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{},
+		tombstones: tombstone.List(nil).With(m.Tombstones...),
 	}
 	defer func() {
 		if err != nil {

@@ -37,7 +37,7 @@ var (
 
 // Index returns a reader of the tenant's series.
 func (t *maskedTenant) Index() (tsdb.IndexReader, error) {
-	gone, err := t.mask.tombstones(t.CanonicalTenant)
+	gone, err := t.mask.tombstones(uncanceled{}, t.CanonicalTenant)
 	if err != nil {
 		return nil, err
 	}
@@ -121,33 +121,16 @@ func (r maskedChunks) ChunkOrIterable(meta chunks.Meta) (chunkenc.Chunk, chunken
 }
 
 // ExemplarQuerier returns a reader of the remaining exemplars.
-func (t *maskedTenant) ExemplarQuerier() storage.ExemplarQuerier {
-	return maskedExemplars{ExemplarQuerier: t.CanonicalTenant.ExemplarQuerier(), mask: t.mask}
-}
+func (t *maskedTenant) ExemplarQuerier() storage.ExemplarQuerier { return maskedExemplars{t} }
 
-type maskedExemplars struct {
-	storage.ExemplarQuerier
-
-	mask *tenantMask
-}
+type maskedExemplars struct{ t *maskedTenant }
 
 // Select is the block's Select without deleted exemplars.
 func (q maskedExemplars) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	results, err := q.ExemplarQuerier.Select(start, end, matchers...)
+	gone, err := q.t.mask.tombstones(uncanceled{}, q.t.CanonicalTenant)
 	if err != nil {
 		return nil, err
 	}
-	kept := results[:0]
-	for _, r := range results {
-		for i := range q.mask.deletions {
-			d := &q.mask.deletions[i].Deletion
-			if matchesAnySet(r.SeriesLabels, [][]*labels.Matcher{d.Matchers}) {
-				r.Exemplars = slices.DeleteFunc(r.Exemplars, func(e exemplar.Exemplar) bool { return e.Ts <= d.MaxTime })
-			}
-		}
-		if len(r.Exemplars) > 0 {
-			kept = append(kept, r)
-		}
-	}
-	return kept, nil
+	deletedUntil := func(ref storage.SeriesRef) int64 { return gone.Of(uint32(ref)).MaxTime() }
+	return q.t.ExemplarsAfter(deletedUntil).Select(start, end, matchers...)
 }

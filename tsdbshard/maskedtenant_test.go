@@ -19,7 +19,7 @@ func TestACounterResetOutlastsItsDeletionFromASealedSet(t *testing.T) {
 	r.write(&b.Batch)
 	r.seal(wire.Seal{Intent: 1})
 	v, err := r.canonical(nil).View([]wire.NumberedDeletion{
-		{ID: 1, Deletion: wire.Deletion{Tenant: 1, MinTime: 2, MaxTime: 4, Matchers: []*labels.Matcher{named("a")}}},
+		{ID: 1, Deletion: (&wire.Deletion{Tenant: 1, MinTime: 2, MaxTime: 4, Matchers: []*labels.Matcher{named("a")}}).Encoded()},
 	})
 	require.NoError(t, err)
 	defer v.Close()

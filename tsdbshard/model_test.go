@@ -210,7 +210,11 @@ func (m *machine) deletion() *wire.Deletion {
 
 func (m *machine) Delete(t *rapid.T) {
 	d := m.deletion()
-	got := m.rig.apply(wire.KindDelete, d.Append(nil))
+	kind, commands := wire.KindDelete, [][]byte{d.Append(nil)}
+	if rapid.Bool().Draw(t, "matched") {
+		kind, commands = wire.KindDeleteSeries, m.rig.deleteCommands(d)
+	}
+	got := m.rig.apply(kind, commands...)
 	require.Equal(t, []any{m.model.applyDelete(d)}, got)
 }
 

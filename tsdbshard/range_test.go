@@ -89,7 +89,7 @@ func TestARangeGivesNoSpansOutsideIt(t *testing.T) {
 
 	r.seal(wire.Seal{Intent: 1})
 	sealed := r.canonical(nil)
-	gone := wire.NumberedDeletion{ID: 1, Deletion: wire.Deletion{Tenant: 1, MinTime: 2100, MaxTime: 2200, Matchers: []*labels.Matcher{matchAll()}}}
+	gone := wire.NumberedDeletion{ID: 1, Deletion: (&wire.Deletion{Tenant: 1, MinTime: 2100, MaxTime: 2200, Matchers: []*labels.Matcher{matchAll()}}).Encoded()}
 	for _, deletions := range [][]wire.NumberedDeletion{nil, {gone}} {
 		sv, err := sealed.View(deletions)
 		require.NoError(t, err)

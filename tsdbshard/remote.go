@@ -118,7 +118,7 @@ func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
 	}
 	var sampled []uint32
 	if p.Samples {
-		if sampled, err = v.sampled(t, p.Tenant, refs, seeking, rates); err != nil { //nolint:contextcheck // other queries wait for the tombstones, too
+		if sampled, err = v.sampled(ctx, t, p.Tenant, refs, seeking, rates); err != nil {
 			return err
 		}
 	}
@@ -127,7 +127,7 @@ func (v *SealedView) Prefetch(ctx context.Context, p Prefetch) error {
 
 // sampled returns the series for which an evaluation needs more than their summaries. Those of
 // floats are read if it is seeking, and those of histograms if it has a plan of rates or sums.
-func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, refs []uint32, seeking *kernel.Seeking, rates *kernel.Plan) (_ []uint32, err error) {
+func (v *SealedView) sampled(ctx context.Context, t *block.CanonicalTenant, tenant quorate.TenantID, refs []uint32, seeking *kernel.Seeking, rates *kernel.Plan) (_ []uint32, err error) {
 	space := spareScanSpace.Get().(*scanSpace)
 	defer spareScanSpace.Put(space)
 	defer space.summaries.Close()
@@ -136,7 +136,7 @@ func (v *SealedView) sampled(t *block.CanonicalTenant, tenant quorate.TenantID, 
 	}
 	var gone tombstone.List
 	if mask := v.masks.of(tenant); mask != nil {
-		if gone, err = mask.tombstones(t); err != nil {
+		if gone, err = mask.tombstones(ctx, t); err != nil {
 			return nil, err
 		}
 	}

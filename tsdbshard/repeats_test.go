@@ -59,7 +59,7 @@ func TestRepeatsAreFoundInMemoryInBlocksAndInTheBase(t *testing.T) {
 		first.writeAndCompare(t, r, random, 7, nil)
 	}
 	r.seal(wire.Seal{})
-	base, err := r.canonical(nil).View([]wire.NumberedDeletion{{ID: 1, Deletion: wire.Deletion{Tenant: 1, MaxTime: 19, Matchers: []*labels.Matcher{matchAll()}}}})
+	base, err := r.canonical(nil).View([]wire.NumberedDeletion{{ID: 1, Deletion: (&wire.Deletion{Tenant: 1, MaxTime: 19, Matchers: []*labels.Matcher{matchAll()}}).Encoded()}})
 	require.NoError(t, err)
 	defer base.Close()
 	for key := range first {

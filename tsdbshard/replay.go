@@ -14,7 +14,7 @@ import (
 // Refs follow from the order of definitions. After a loss, a ref may mean another series
 // here than it did in the replica. A batch then keeps its rows with refs only if all of
 // them are verified: by its check value or, if it has none, by being older than the loss.
-// Rows with labels are always kept.
+// Rows with labels are always kept, and deletions are matched again.
 type replayer struct {
 	shard *Shard
 	// refs begins with the series of the blocks. After a loss, those from refs.end on are unverified.
@@ -49,7 +49,12 @@ func (r *replayer) apply(e *quorate.LogEntry, gap bool) error {
 	if gap || entry.Kind == wire.KindBounds && r.firstVersion != 0 {
 		r.noteLoss()
 	}
-	if entry.Kind != wire.KindWrite || !r.afterLoss && !r.guessed {
+	refsHold := !r.afterLoss && !r.guessed
+	if entry.Kind == wire.KindDeleteSeries && !refsHold {
+		_, err := r.shard.applyDeletes(e.Index, entry.Commands, r.matchAgain)
+		return err
+	}
+	if entry.Kind != wire.KindWrite || refsHold {
 		_, err := r.shard.applyEntry(e)
 		return err
 	}
@@ -59,6 +64,16 @@ func (r *replayer) apply(e *quorate.LogEntry, gap bool) error {
 		}
 	}
 	return nil
+}
+
+// matchAgain finds the series of a wire.DeletedSeries by its matchers. They also select the series that
+// were defined between the leader's matching and the entry, which the replica has kept.
+func (r *replayer) matchAgain(command []byte) (matchedDeletion, error) {
+	d, err := wire.DecodeDeletedSeries(command)
+	if err != nil || len(d.Refs) == 0 {
+		return matchedDeletion{}, err
+	}
+	return r.shard.matchDeletion(d.Deletion.Append(nil))
 }
 
 func (r *replayer) write(index uint64, command []byte) error {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -29,10 +28,11 @@ type Sealed struct {
 	// The results of ScrubSummaries.
 	summariesChecked, summariesWrong atomic.Bool
 
+	masks maskCache
+
 	mu      sync.Mutex
 	block   *sealedBlock // nil while it is not open
 	holders int          // of the block
-	masks   *sealedMasks // for the last list of deletions; nil if it was empty
 	used    bool         // since the last Rest
 	awake   bool         // the file was opened since it last rested
 	closed  bool
@@ -207,35 +207,20 @@ func (s *Sealed) sleepLocked() {
 	if s.awake {
 		s.cfg.Metrics.sealedOpen.Dec()
 	}
-	s.awake, s.masks = false, nil
+	s.awake = false
 }
 
 // View returns a view of the sealed samples without those deleted since the seal.
-// deletions are metasvc's deletions for this set, in ascending order of ID.
+// deletions are metasvc's deletions for this set, in ascending order of ID. They must not change
+// while the view is open.
 func (s *Sealed) View(deletions []wire.NumberedDeletion) (*SealedView, error) {
 	c, err := s.hold()
 	if err != nil {
 		return nil, err
 	}
 	s.cfg.Metrics.views.Inc()
-	return &SealedView{sealed: s, block: c, masks: s.masksOf(deletions)}, nil
+	return &SealedView{sealed: s, block: c, masks: s.masks.viewOf(deletions)}, nil
 }
-
-// masksOf returns the masks of a list of deletions. It caches those of the last list,
-// since deletions are rare.
-func (s *Sealed) masksOf(deletions []wire.NumberedDeletion) *sealedMasks {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case len(deletions) == 0:
-		s.masks = nil
-	case s.masks == nil || !slices.EqualFunc(s.masks.deletions, deletions, sameNumber):
-		s.masks = newSealedMasks(deletions)
-	}
-	return s.masks
-}
-
-func sameNumber(a, b wire.NumberedDeletion) bool { return a.ID == b.ID }
 
 // smallDirectoryBytes is the memory up to which a block that rests keeps its directory, and so its
 // cached pages. Version 2 stays below it, unless a file has a thousand tenants.

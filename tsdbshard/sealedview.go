@@ -1,17 +1,10 @@
 package tsdbshard
 
 import (
-	"fmt"
-	"slices"
-	"sync"
 	"sync/atomic"
 
-	"github.com/prometheus/prometheus/tsdb"
-
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/block"
-	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
 
 // SealedView shows a sealed set without the samples of some deletions. Any number of
@@ -54,72 +47,4 @@ func (v *SealedView) Close() {
 	}
 	v.sealed.cfg.Metrics.views.Dec()
 	v.sealed.release()
-}
-
-// sealedMasks are the masks of a list of deletions over a sealed set.
-type sealedMasks struct {
-	deletions []wire.NumberedDeletion
-	tenants   map[quorate.TenantID]*tenantMask
-}
-
-func newSealedMasks(deletions []wire.NumberedDeletion) *sealedMasks {
-	m := &sealedMasks{deletions: slices.Clone(deletions), tenants: make(map[quorate.TenantID]*tenantMask)}
-	for _, d := range deletions {
-		t := m.tenants[d.Deletion.Tenant]
-		if t == nil {
-			t = &tenantMask{}
-			m.tenants[d.Deletion.Tenant] = t
-		}
-		t.deletions = append(t.deletions, d)
-	}
-	return m
-}
-
-func (m *sealedMasks) of(id quorate.TenantID) *tenantMask {
-	if m == nil {
-		return nil
-	}
-	return m.tenants[id]
-}
-
-// tenantMask holds the deletions of one tenant, and the series they select once these
-// were needed.
-type tenantMask struct {
-	deletions []wire.NumberedDeletion
-	series    maskedSeries
-
-	mu       sync.Mutex
-	resolved bool
-	list     tombstone.List
-}
-
-// tombstones returns the deletions as tombstones. It resolves their matchers on the
-// first call.
-func (m *tenantMask) tombstones(t *block.CanonicalTenant) (tombstone.List, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.resolved {
-		return m.list, nil
-	}
-	index, err := t.Index()
-	if err != nil {
-		return nil, err
-	}
-	var list tombstone.List
-	for _, d := range m.deletions {
-		selected, err := tsdb.PostingsForMatchers(uncanceled{}, index, d.Deletion.IndexMatchers()...)
-		if err != nil {
-			return nil, fmt.Errorf("select for deletion %d: %w", d.ID, err)
-		}
-		gone := &tombstone.Tombstone{Index: d.ID, MinTime: d.Deletion.MinTime, MaxTime: d.Deletion.MaxTime}
-		for selected.Next() {
-			gone.Series = gone.Series.Add(uint32(selected.At()))
-		}
-		if err := selected.Err(); err != nil {
-			return nil, fmt.Errorf("select for deletion %d: %w", d.ID, err)
-		}
-		list = append(list, gone)
-	}
-	m.list, m.resolved = list, true
-	return list, nil
 }

@@ -34,6 +34,7 @@ type Shard struct {
 	refs       []uint32
 
 	memcacheBytes atomic.Int64
+	frozen        atomic.Int64 // memcaches
 	liveSeries    atomic.Int64
 	samples       atomic.Int64
 	fileBytes     atomic.Int64
@@ -218,10 +219,12 @@ func (s *Shard) account(next *state) {
 
 // measureData notes the size of the memcaches and files of a state, which may be nil.
 func (s *Shard) measureData(st *state) {
-	var bytes, series, samples, fileBytes int64
+	var bytes, series, samples, fileBytes, frozen int64
 	if st != nil {
 		bytes, series, samples, fileBytes = st.memcacheBytes(), st.live.series, st.samples(), st.fileBytes()
+		frozen = int64(len(st.frozen))
 	}
+	s.frozen.Store(frozen)
 	s.liveSeries.Store(series)
 	s.samples.Store(samples)
 	s.fileBytes.Store(fileBytes)
@@ -260,6 +263,10 @@ func (s *Shard) LastWriteIndex() uint64 {
 // MemcacheBytes returns the approximate memory in bytes of the samples that are not yet
 // in a block, in the live and the frozen memcaches.
 func (s *Shard) MemcacheBytes() int64 { return s.memcacheBytes.Load() }
+
+// FrozenMemcaches returns the number of frozen memcaches, which every read visits. A delete may add
+// one, and a flush removes them.
+func (s *Shard) FrozenMemcaches() int64 { return s.frozen.Load() }
 
 // MemcacheSeries returns about how many series have samples in the live memcache.
 func (s *Shard) MemcacheSeries() int64 { return s.liveSeries.Load() }

@@ -129,13 +129,12 @@ func TestCanonicalBlocksEqualTheModel(t *testing.T) {
 		overlay := history(rt, filepath.Join(root, fmt.Sprint(n, "o")), true)
 		second := drawSeal(rt)
 		for id := range rapid.Uint64Range(0, 3).Draw(rt, "deletions") {
-			second.Deletions = append(second.Deletions, wire.NumberedDeletion{ID: id + 1, Deletion: *m.deletion()})
+			d := m.deletion()
+			second.Deletions = append(second.Deletions, wire.NumberedDeletion{ID: id + 1, Deletion: d.Encoded()})
+			m.model.applyDelete(d)
 		}
 		overlay.rig.seal(second)
 		merged := overlay.rig.canonical(sealed)
-		for i := range second.Deletions {
-			m.model.applyDelete(&second.Deletions[i].Deletion)
-		}
 		require.Equal(rt, m.model.dump(testTenants...), dumpSealed(rt, sealed, second.Deletions, testTenants...), "the base without what was deleted")
 		require.Equal(rt, m.model.under(overlay.model).sealedDump(&second, testTenants...), dumpSealed(rt, merged, nil, testTenants...))
 

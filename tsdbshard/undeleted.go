@@ -161,7 +161,7 @@ var _ block.Mask = (*maskedTenant)(nil)
 
 // Undeleted implements block.Mask.
 func (t *maskedTenant) Undeleted(ctx context.Context, series selection.Set, mint, maxt int64) (selection.Set, error) {
-	gone, err := t.mask.tombstones(t.CanonicalTenant) //nolint:contextcheck // other queries wait for it, too
+	gone, err := t.mask.tombstones(ctx, t.CanonicalTenant)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"unique"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -20,7 +21,7 @@ const (
 
 // Deletion selects the samples to delete: those of one tenant whose series match all
 // matchers and whose timestamps are in the closed range [MinTime, MaxTime]. It is the
-// command of a KindDelete entry, and metasvc stores it for sealed sets (PROTOCOL 19).
+// command of a KindDelete entry (PROTOCOL 19).
 type Deletion struct {
 	Tenant           quorate.TenantID
 	MinTime, MaxTime int64 // ms, both inclusive
@@ -28,20 +29,18 @@ type Deletion struct {
 	Matchers []*labels.Matcher
 }
 
-// Append appends the encoded deletion: uvarint tenant, varint first and last time,
-// uvarint number of matchers. Each matcher has its type as one byte, and name and value
-// as length-prefixed strings.
-func (d *Deletion) Append(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(d.Tenant))
-	dst = binary.AppendVarint(dst, d.MinTime)
-	dst = binary.AppendVarint(dst, d.MaxTime)
-	dst = binary.AppendUvarint(dst, uint64(len(d.Matchers)))
+// Append appends the encoded deletion.
+func (d *Deletion) Append(dst []byte) []byte { return d.Encoded().Append(dst) }
+
+// Encoded returns the deletion without its compiled matchers.
+func (d *Deletion) Encoded() EncodedDeletion {
+	matchers := binary.AppendUvarint(nil, uint64(len(d.Matchers)))
 	for _, m := range d.Matchers {
-		dst = append(dst, byte(m.Type))
-		dst = cursor.AppendBytes(dst, m.Name)
-		dst = cursor.AppendBytes(dst, m.Value)
+		matchers = append(matchers, byte(m.Type))
+		matchers = cursor.AppendBytes(matchers, m.Name)
+		matchers = cursor.AppendBytes(matchers, m.Value)
 	}
-	return dst
+	return EncodedDeletion{Tenant: d.Tenant, MinTime: d.MinTime, MaxTime: d.MaxTime, matchers: unique.Make(string(matchers))}
 }
 
 // Check checks the deletion before it is proposed. The error has the
@@ -65,11 +64,11 @@ func (d *Deletion) Check() error {
 func isBlank(m *labels.Matcher) bool { return m.Name == "" && m.Value == "" }
 
 // IndexMatchers returns a copy of the matchers for tsdb.PostingsForMatchers, which fails at a blank
-// matcher among others. Logs of older releases may have one.
+// matcher among others, and ignores the type of a single one. Older releases have stored such matchers.
 func (d *Deletion) IndexMatchers() []*labels.Matcher {
 	matchers := slices.Clone(d.Matchers)
 	for i, m := range matchers {
-		if !isBlank(m) || len(matchers) == 1 {
+		if !isBlank(m) {
 			continue
 		}
 		same := labels.MatchNotRegexp
@@ -81,22 +80,61 @@ func (d *Deletion) IndexMatchers() []*labels.Matcher {
 	return matchers
 }
 
-// DecodeDeletion decodes what Append encoded. The error wraps ErrCorrupt.
+// DecodeDeletion is ReadDeletion and Compile.
 func DecodeDeletion(b []byte) (Deletion, error) {
+	e, err := ReadDeletion(b)
+	if err != nil {
+		return Deletion{}, err
+	}
+	return e.Compile()
+}
+
+// EncodedDeletion is a Deletion whose matchers are not compiled. A tenant chooses the time and the
+// memory that compiling takes, so Apply, the map and messages between nodes use this form. The
+// zero value is not valid.
+type EncodedDeletion struct {
+	Tenant           quorate.TenantID
+	MinTime, MaxTime int64 // ms, both inclusive
+	// matchers are a uvarint count and, for each, its type as one byte, and name and value as
+	// length-prefixed strings. They are interned, since many sets keep the same deletion.
+	matchers unique.Handle[string]
+}
+
+// Append appends uvarint tenant, varint first and last time, and the matchers.
+func (e EncodedDeletion) Append(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(e.Tenant))
+	dst = binary.AppendVarint(dst, e.MinTime)
+	dst = binary.AppendVarint(dst, e.MaxTime)
+	return append(dst, e.matchers.Value()...)
+}
+
+// ReadDeletion decodes what Append encoded. The error wraps ErrCorrupt.
+func ReadDeletion(b []byte) (EncodedDeletion, error) {
 	if len(b) > MaxDeletionBytes {
-		return Deletion{}, fmt.Errorf("deletion of %d bytes: %w", len(b), ErrCorrupt)
+		return EncodedDeletion{}, fmt.Errorf("deletion of %d bytes: %w", len(b), ErrCorrupt)
 	}
 	r := newReader(b)
-	d := Deletion{Tenant: quorate.TenantID(r.Uvarint()), MinTime: r.Varint(), MaxTime: r.Varint()}
+	e := EncodedDeletion{Tenant: quorate.TenantID(r.Uvarint()), MinTime: r.Varint(), MaxTime: r.Varint()}
+	e.matchers = unique.Make(string(r.B))
 	n := r.Uvarint()
-	if r.Bad || n == 0 || n > MaxDeletionMatchers || d.MinTime > d.MaxTime {
-		return Deletion{}, fmt.Errorf("deletion of %d matchers: %w", n, ErrCorrupt)
+	if r.Bad || n == 0 || n > MaxDeletionMatchers || e.MinTime > e.MaxTime {
+		return EncodedDeletion{}, fmt.Errorf("deletion of %d matchers: %w", n, ErrCorrupt)
 	}
 	for range n {
+		r.U8()
+		r.Bytes()
+		r.Bytes()
+	}
+	return e, r.finish("deletion")
+}
+
+// Compile compiles the matchers. It fails for one that only a newer binary knows. The error wraps
+// ErrCorrupt.
+func (e EncodedDeletion) Compile() (Deletion, error) {
+	d := Deletion{Tenant: e.Tenant, MinTime: e.MinTime, MaxTime: e.MaxTime}
+	r := newReader([]byte(e.matchers.Value()))
+	for range r.Uvarint() {
 		typ, name, value := labels.MatchType(r.U8()), r.String(), r.String()
-		if r.Bad {
-			break
-		}
 		if typ > labels.MatchNotRegexp {
 			return Deletion{}, fmt.Errorf("deletion: matcher type %d: %w", typ, ErrCorrupt)
 		}
@@ -106,8 +144,5 @@ func DecodeDeletion(b []byte) (Deletion, error) {
 		}
 		d.Matchers = append(d.Matchers, m)
 	}
-	if r.Bad || len(r.B) > 0 {
-		return Deletion{}, fmt.Errorf("deletion: %w", ErrCorrupt)
-	}
-	return d, nil
+	return d, r.finish("deletion")
 }

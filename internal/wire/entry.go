@@ -20,10 +20,12 @@ const (
 	KindWrite    Kind = 1 // commands are write batches
 	KindBounds   Kind = 2
 	KindSeal     Kind = 3
-	KindDelete   Kind = 4
+	KindDelete   Kind = 4 // commands are Deletions; before DeletedSeriesFormat
 	KindActivate Kind = 5
 	KindMeta     Kind = 6 // commands are metadata commands
 	KindCompare  Kind = 7 // commands are Comparisons
+
+	KindDeleteSeries Kind = 8 // commands are DeletedSeries
 )
 
 const (
@@ -162,7 +164,7 @@ func CheckEntry(data []byte) error {
 	if oldest, newest := quorate.OldestFormat.Versions().Entry, quorate.NewestFormat.Versions().Entry; data[2] < oldest || data[2] > newest {
 		return fmt.Errorf("%w: entry version %d (this binary knows %d to %d)", ErrUnknownVersion, data[2], oldest, newest)
 	}
-	if k := Kind(data[3]); k < KindWrite || k > KindCompare {
+	if k := Kind(data[3]); k < KindWrite || k > KindDeleteSeries {
 		return fmt.Errorf("%w: %d", ErrUnknownKind, k)
 	}
 	return nil

@@ -110,7 +110,7 @@ func TestEntryComesBackAsItWent(t *testing.T) {
 		rapid.Map(rapid.IntRange(0, 5000), func(n int) []byte { return bytes.Repeat([]byte("abc"), n) }),
 	)
 	rapid.Check(t, func(t *rapid.T) {
-		kind := Kind(rapid.ByteRange(byte(KindWrite), byte(KindCompare)).Draw(t, "kind"))
+		kind := Kind(rapid.ByteRange(byte(KindWrite), byte(KindDeleteSeries)).Draw(t, "kind"))
 		commands := rapid.SliceOfN(command, 0, 4).Draw(t, "commands")
 		before := rapid.SliceOfN(rapid.Byte(), 0, 9).Draw(t, "dst")
 		data := e.Append(bytes.Clone(before), kind, commands...)

@@ -25,10 +25,11 @@ func testDeletion() Deletion {
 }
 
 func testSeal() Seal {
+	d := testDeletion()
 	return Seal{
 		Intent:    9,
 		Horizons:  []Horizon{{Tenant: 1, Oldest: -3}, {Tenant: 4, Oldest: 1 << 50}},
-		Deletions: []NumberedDeletion{{ID: 2, Deletion: testDeletion()}, {ID: 3, Deletion: testDeletion()}},
+		Deletions: []NumberedDeletion{{ID: 2, Deletion: d.Encoded()}, {ID: 3, Deletion: d.Encoded()}},
 	}
 }
 
@@ -76,6 +77,35 @@ func TestADeletionIsCheckedBeforeItIsProposed(t *testing.T) {
 		_, err = DecodeDeletion(d.Append(nil))
 		require.ErrorIs(t, err, ErrCorrupt)
 	}
+}
+
+func TestOnlyCompileLooksAtRegularExpressions(t *testing.T) {
+	d := Deletion{Tenant: 1, Matchers: []*labels.Matcher{{Type: labels.MatchRegexp, Name: "job", Value: "(?newer)"}}}
+	_, err := d.Encoded().Compile()
+	require.ErrorIs(t, err, ErrCorrupt)
+	seal := Seal{Deletions: []NumberedDeletion{{ID: 1, Deletion: d.Encoded()}}}
+	got, err := DecodeSeal(seal.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, seal, got)
+	_, err = DecodeDeletedSeries((&DeletedSeries{Deletion: d.Encoded()}).Append(nil))
+	require.NoError(t, err)
+}
+
+func TestDeletedSeriesKeepTheirBytes(t *testing.T) {
+	d := Deletion{Tenant: 1, MinTime: 2, MaxTime: 3, Matchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "a", "b")}}
+	want := DeletedSeries{Deletion: d.Encoded(), Refs: []uint32{2, 3, 7, refLimit - 1}}
+	encoded := want.Append(nil)
+	require.Equal(t, "\x09\x01\x04\x06\x01\x00\x01a\x01b"+"\x04\x02\x00\x03\xf7\xff\xff\xff\x07", string(encoded))
+	got, err := DecodeDeletedSeries(encoded)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	for n := range encoded {
+		_, err = DecodeDeletedSeries(encoded[:n])
+		require.ErrorIs(t, err, ErrCorrupt, "%d bytes", n)
+	}
+	want.Refs = append(want.Refs, refLimit)
+	_, err = DecodeDeletedSeries(want.Append(nil))
+	require.ErrorIs(t, err, ErrCorrupt)
 }
 
 func TestASealComesBackAsItWas(t *testing.T) {

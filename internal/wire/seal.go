@@ -34,7 +34,7 @@ type Horizon struct {
 // NumberedDeletion is a deletion stored by metasvc, with its ID.
 type NumberedDeletion struct {
 	ID       uint64
-	Deletion Deletion
+	Deletion EncodedDeletion
 }
 
 // A seal with a purge has the second version, from format 13 on.
@@ -87,7 +87,7 @@ func DecodeSeal(b []byte) (Seal, error) {
 			break
 		}
 		var err error
-		if d.Deletion, err = DecodeDeletion(body); err != nil {
+		if d.Deletion, err = ReadDeletion(body); err != nil {
 			return Seal{}, fmt.Errorf("seal command: %w", err)
 		}
 		s.Deletions = append(s.Deletions, d)

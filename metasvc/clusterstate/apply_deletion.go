@@ -2,6 +2,7 @@ package clusterstate
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate"
@@ -25,25 +26,13 @@ func (c CreateDelete) apply(s *State, _ uint64) any {
 			return r
 		}
 	}
-	total, sets := len(c.Body), len(c.Sets)
-	for _, d := range ByKey(s.Deletions) {
-		// A sealed set gets no new samples, so deleting them again would change
-		// nothing. Without this check, a deletion that is repeated for ever would
-		// fill the table.
-		if bytes.Equal(d.Body, c.Body) && !slices.ContainsFunc(c.Sets, func(id quorate.ReplicaSetID) bool { return !d.names(id) }) {
-			return DeleteResult{Index: s.Index, Deletion: d.ID}
-		}
-		total += len(d.Body)
-		sets += len(d.Sets)
+	// A sealed set gets no new samples, so deleting them again would change nothing.
+	// Without this check, a deletion that is repeated for ever would fill the table.
+	if id := s.earlierDeletion(c); id != 0 {
+		return DeleteResult{Index: s.Index, Deletion: id}
 	}
-	if len(s.Deletions) >= MaxDeletions {
-		return Refuse(ReasonBudget, "%d deletions on sealed data are kept already, the most there may be, until tombstones are cleaned", len(s.Deletions))
-	}
-	if total > maxDeletionBytes {
-		return Refuse(ReasonBudget, "the deletions on sealed data would take %d bytes, over the limit of %d, until tombstones are cleaned", total, maxDeletionBytes)
-	}
-	if sets > MaxDeletionSets {
-		return Refuse(ReasonBudget, "the deletions on sealed data would name %d sets, over the limit of %d, until tombstones are cleaned", sets, MaxDeletionSets)
+	if r := s.checkDeletionBudget(tenant, c); r != nil {
+		return r
 	}
 	s.Last.Deletion++
 	s.PutDeletion(&DeletionRecord{
@@ -54,6 +43,64 @@ func (c CreateDelete) apply(s *State, _ uint64) any {
 		Announced: s.Index,
 	})
 	return DeleteResult{Index: s.Index, Deletion: s.Last.Deletion}
+}
+
+// earlierDeletion returns the lowest ID of a deletion that has the body and all sets of a command, or 0.
+func (s *State) earlierDeletion(c CreateDelete) (id uint64) {
+	for _, d := range s.Deletions {
+		lacks := func(set quorate.ReplicaSetID) bool { return !d.names(set) }
+		if !bytes.Equal(d.Body, c.Body) || slices.ContainsFunc(c.Sets, lacks) {
+			continue
+		}
+		if id == 0 || d.ID < id {
+			id = d.ID
+		}
+	}
+	return id
+}
+
+// deletionShareFormat is the first format in which a tenant cannot take the whole budget of deletions.
+const deletionShareFormat quorate.Format = 19
+
+// deletionUse is how much of their budget some deletions take.
+type deletionUse struct{ count, bytes, sets int }
+
+func (u *deletionUse) add(body []byte, sets []quorate.ReplicaSetID) {
+	u.count++
+	u.bytes += len(body)
+	u.sets += len(sets)
+}
+
+// checkDeletionBudget checks that there is room for a deletion. Unless it is the only tenant, a tenant
+// gets half of what the others leave, so that they can still delete.
+func (s *State) checkDeletionBudget(tenant quorate.TenantID, c CreateDelete) *Refusal {
+	var own, others deletionUse
+	own.add(c.Body, c.Sets)
+	for _, d := range s.Deletions {
+		if d.tenant() == tenant {
+			own.add(d.Body, d.Sets)
+		} else {
+			others.add(d.Body, d.Sets)
+		}
+	}
+	parts := 1
+	if s.Format() >= deletionShareFormat && len(s.Tenants) > 1 {
+		parts = 2
+	}
+	for _, budget := range []struct {
+		takes     string
+		own, left int
+	}{
+		{"number %d", own.count, MaxDeletions - others.count},
+		{"take %d bytes", own.bytes, maxDeletionBytes - others.bytes},
+		{"name %d sets", own.sets, MaxDeletionSets - others.sets},
+	} {
+		if limit := budget.left / parts; budget.own > limit {
+			return Refuse(ReasonBudget, "the tenant's deletions on sealed data would %s, over its limit of %d; call clean_tombstones to free them",
+				fmt.Sprintf(budget.takes, budget.own), limit)
+		}
+	}
+	return nil
 }
 
 // checkDeletable checks whether metasvc stores deletions for a set. A set that is
@@ -129,7 +176,7 @@ func (s *State) removeDeletionsOf(tenant quorate.TenantID) {
 		return overlay != nil && overlay.Sealing() != nil
 	}
 	for _, d := range ByKey(s.Deletions) {
-		if owner, _ := checkDeletion(d.Body); owner == tenant && !slices.ContainsFunc(d.Sets, isApplied) {
+		if d.tenant() == tenant && !slices.ContainsFunc(d.Sets, isApplied) {
 			s.RemoveDeletion(d)
 		}
 	}

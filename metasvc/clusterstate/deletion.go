@@ -1,9 +1,8 @@
 package clusterstate
 
 import (
+	"cmp"
 	"slices"
-
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
@@ -30,20 +29,16 @@ type DeletionRecord struct {
 	ModIndex  uint64
 }
 
-// Decode returns the deletion for readers. If this binary cannot decode it, a
-// binary that knows more matchers has accepted it. Then Decode returns a deletion
-// that hides all samples of the tenant in the time range, because deleted samples
-// must never show.
+// Decode returns the deletion for readers.
 func (d *DeletionRecord) Decode() wire.NumberedDeletion {
-	decoded, err := wire.DecodeDeletion(d.Body)
-	if err != nil {
-		r := cursor.Cursor{B: d.Body, Shortest: true}
-		decoded = wire.Deletion{Tenant: quorate.TenantID(r.Uvarint()), MinTime: r.Varint(), MaxTime: r.Varint()}
-		// Label values are UTF-8, so no series has this name, and the matcher
-		// selects all series.
-		decoded.Matchers = []*labels.Matcher{{Type: labels.MatchNotEqual, Name: labels.MetricName, Value: "\xff"}}
-	}
+	decoded, _ := wire.ReadDeletion(d.Body) // every record has passed checkDeletion
 	return wire.NumberedDeletion{ID: d.ID, Deletion: decoded}
+}
+
+// tenant returns whose deletion it is.
+func (d *DeletionRecord) tenant() quorate.TenantID {
+	r := cursor.Cursor{B: d.Body}
+	return quorate.TenantID(r.Uvarint())
 }
 
 // checkDeletion checks the form of an encoded deletion, without compiling its
@@ -76,10 +71,11 @@ func (d *DeletionRecord) names(set quorate.ReplicaSetID) bool {
 
 // DeletionsOf returns the deletions that name a set, by ID.
 func (s *State) DeletionsOf(set quorate.ReplicaSetID) (list []*DeletionRecord) {
-	for _, d := range ByKey(s.Deletions) {
+	for _, d := range s.Deletions {
 		if d.names(set) {
 			list = append(list, d)
 		}
 	}
+	slices.SortFunc(list, func(a, b *DeletionRecord) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }

@@ -19,4 +19,4 @@ var (
 func (m *Map) Tables() any { return m.tables }
 
 // DeletionTable has the deletions by set.
-func (m *Map) DeletionTable() any { return m.tables.deletions }
+func (m *Map) DeletionTable() any { return m.tables.deletions.bySet }

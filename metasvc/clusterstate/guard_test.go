@@ -127,7 +127,14 @@ func TestTheDeletionsOfAMapAreMadeAnewOnlyWhenOneChanged(t *testing.T) {
 	if same := next(clusterstate.PlanOverlay{1, 9}); same != first {
 		t.Error("an overlay made the deletions anew")
 	}
-	if other := next(clusterstate.EffectDelete{1}); other == first {
-		t.Error("a deletion that became effective is not in the map")
+	if same := next(clusterstate.EffectDelete{1}); same != first {
+		t.Error("a deletion that became effective made the deletions anew")
+	}
+	before := m.Build()
+	if other := next(clusterstate.CreateDelete{metatest.DeletionBody("new"), []quorate.ReplicaSetID{2}}); other == first {
+		t.Error("a new deletion changed the table of earlier maps")
+	}
+	if had, has := len(before.DeletionsOf(2)), len(m.Build().DeletionsOf(2)); has != had+1 {
+		t.Errorf("the maps before and after a deletion have %d and %d", had, has)
 	}
 }

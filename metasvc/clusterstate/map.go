@@ -81,11 +81,9 @@ type mapTables struct {
 	sets  setTable
 	// byID are the buckets of lines, by ID.
 	byID      map[quorate.BucketID]*Bucket
-	deletions map[quorate.ReplicaSetID][]wire.NumberedDeletion
-	// deletionIDs maps the ID of each deletion to whether it is pending.
-	deletionIDs map[uint64]bool
-	tokens      tokenTable
-	elections   map[pairGroup]*Election
+	deletions deletionTable
+	tokens    tokenTable
+	elections map[pairGroup]*Election
 	// groups is the number of elections of each tenant.
 	groups map[quorate.TenantID]int
 	rules  []*RuleGroup // by ID
@@ -262,7 +260,7 @@ func (m *Map) BucketOf(set *ReplicaSet) *Bucket { return m.tables.byID[set.Bucke
 // request succeeds only when all nodes do (PROTOCOL 8, 19). It allocates nothing.
 // The result must not be changed.
 func (m *Map) DeletionsOf(set quorate.ReplicaSetID) []wire.NumberedDeletion {
-	return m.tables.deletions[set]
+	return slices.Clip(m.tables.deletions.bySet[set])
 }
 
 // Sets returns all ReplicaSets by ID, including overlays and dropped ones, but not
@@ -366,10 +364,10 @@ func (m *Map) CheckElect(c Elect) error {
 }
 
 // SealedDeletions returns the number of deletions on sealed sets.
-func (m *Map) SealedDeletions() int { return len(m.tables.deletionIDs) }
+func (m *Map) SealedDeletions() int { return m.tables.deletions.count }
 
 // DeletionPending reports whether some nodes may not apply a deletion yet.
-func (m *Map) DeletionPending(id uint64) bool { return m.tables.deletionIDs[id] }
+func (m *Map) DeletionPending(id uint64) bool { return m.tables.deletions.pending[id] }
 
 // Loaded reports whether the map is the copy of an earlier run, and nothing newer
 // has been seen since.

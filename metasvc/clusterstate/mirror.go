@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/wire"
 )
 
 // Mirror follows the change log and builds Maps from it.
@@ -18,20 +17,14 @@ type Mirror struct {
 	buckets  map[quorate.BucketID]*BucketRecord
 	// sets and built are the sets and buckets of the last tables. changed has the sets that have
 	// changed since, with nil for removed ones. stale has the buckets that must be built again.
-	sets    setTable
-	built   map[quorate.BucketID]*Bucket
-	changed map[quorate.ReplicaSetID]*ReplicaSet
-	stale   map[quorate.BucketID]bool
-	// deletions are decoded once, when they arrive.
-	deletions map[uint64]mirroredDeletion
+	sets      setTable
+	built     map[quorate.BucketID]*Bucket
+	changed   map[quorate.ReplicaSetID]*ReplicaSet
+	stale     map[quorate.BucketID]bool
+	deletions deletionMirror
 	slots     *tenantSlots
 	tables    *mapTables // nil if they must be built again
-	// bySet and pending are the deletions in the form of tables. They may name a
-	// hundred thousand sets, so they are built again only after a deletion has
-	// changed.
-	bySet   map[quorate.ReplicaSetID][]wire.NumberedDeletion
-	pending map[uint64]bool
-	tokens  map[TokenID]*Token
+	tokens    map[TokenID]*Token
 	// presented has the tokens in the form of tables. It is empty if it must be built
 	// again.
 	presented tokenTable
@@ -46,11 +39,6 @@ type Mirror struct {
 	forwarders map[ForwarderID]*Forwarder
 }
 
-type mirroredDeletion struct {
-	record  *DeletionRecord
-	decoded wire.NumberedDeletion
-}
-
 // NewMirror returns a mirror without metadata.
 func NewMirror() *Mirror {
 	return &Mirror{
@@ -61,7 +49,7 @@ func NewMirror() *Mirror {
 		changed:  make(map[quorate.ReplicaSetID]*ReplicaSet),
 		stale:    make(map[quorate.BucketID]bool),
 
-		deletions: make(map[uint64]mirroredDeletion),
+		deletions: newDeletionMirror(),
 		tokens:    make(map[TokenID]*Token),
 		elections: make(map[ElectionID]*Election),
 		rules:     make(map[RuleGroupID]*RuleGroup),
@@ -84,9 +72,6 @@ func (m *Mirror) Apply(b Batch) {
 	for _, c := range b.Changes {
 		if c.Kind != KindTenant {
 			m.tables = nil
-			if c.Kind == KindDeletion {
-				m.bySet, m.pending = nil, nil
-			}
 			if c.Kind == KindToken {
 				m.presented = tokenTable{}
 			}
@@ -132,12 +117,7 @@ func (m *Mirror) applyTables(c Change) {
 	case *ReplicaSet:
 		m.changed[r.ID], m.stale[r.Bucket] = r, true
 	case *DeletionRecord:
-		known := m.deletions[r.ID]
-		if known.record == nil { // the body never changes
-			known.decoded = r.Decode()
-		}
-		known.record = r
-		m.deletions[r.ID] = known
+		m.deletions.put(r)
 	case *Token:
 		m.tokens[r.ID] = r
 	case *Election:
@@ -157,7 +137,7 @@ func (m *Mirror) remove(c Change) {
 	case KindReplicaSet:
 		m.changed[quorate.ReplicaSetID(c.ID)] = nil // its bucket is dropped, or names another set by now
 	case KindDeletion:
-		delete(m.deletions, c.ID)
+		m.deletions.remove(c.ID)
 	case KindToken:
 		delete(m.tokens, TokenID(c.ID))
 	case KindElection:
@@ -187,9 +167,6 @@ func (m *Mirror) buildTables() *mapTables {
 		t.nodeByID[n.ID] = n
 	}
 	m.buildLines(t)
-	if m.pending == nil && len(m.deletions) > 0 {
-		m.buildDeletions()
-	}
 	if m.presented.secrets == nil && len(m.tokens) > 0 {
 		m.presented = tokenTable{make(map[TokenHash]*Token, len(m.tokens)), make(map[string]*Token)}
 		for _, token := range m.tokens {
@@ -202,7 +179,7 @@ func (m *Mirror) buildTables() *mapTables {
 	if m.byGroup == nil && len(m.elections) > 0 {
 		m.buildElections()
 	}
-	t.deletions, t.deletionIDs, t.tokens = m.bySet, m.pending, m.presented
+	t.deletions, t.tokens = m.deletions.build(), m.presented
 	if m.ruleList == nil && len(m.rules) > 0 {
 		m.ruleList = ByKey(m.rules)
 	}
@@ -249,17 +226,6 @@ func (m *Mirror) buildBucket(r *BucketRecord) *Bucket {
 		}
 	}
 	return b
-}
-
-func (m *Mirror) buildDeletions() {
-	m.bySet = make(map[quorate.ReplicaSetID][]wire.NumberedDeletion)
-	m.pending = make(map[uint64]bool, len(m.deletions))
-	for _, d := range ByKey(m.deletions) {
-		for _, set := range d.record.Sets {
-			m.bySet[set] = append(m.bySet[set], d.decoded)
-		}
-		m.pending[d.record.ID] = d.record.Pending
-	}
 }
 
 func (m *Mirror) buildElections() {

@@ -1,9 +1,11 @@
 package clusterstate_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
@@ -11,23 +13,38 @@ import (
 	"github.com/quorate/quorate/metasvc/metatest"
 )
 
-// TestADeletionOfANewerBinaryHidesMore: what is deleted must not show, also
-// where this binary cannot tell what it was.
-func TestADeletionOfANewerBinaryHidesMore(t *testing.T) {
+func TestNeitherApplyNorTheMapCompilesADeletion(t *testing.T) {
 	d := metatest.Deletion(3, "up", metatest.Hours(5, 6))
 	d.Matchers = append(d.Matchers, &labels.Matcher{Type: labels.MatchRegexp, Name: "job", Value: "(?newer)"})
 	record := &clusterstate.DeletionRecord{ID: 4, Body: d.Append(nil)}
 	if _, r := clusterstate.CheckDeletion(record.Body); r != nil {
 		t.Fatalf("Apply looked at the regular expression: %v", r)
 	}
-	got := record.Decode()
-	if got.ID != 4 || got.Deletion.Tenant != 3 || got.Deletion.MinTime != d.MinTime || got.Deletion.MaxTime != d.MaxTime || len(got.Deletion.Matchers) != 1 {
-		t.Fatalf("it is taken as %+v", got)
-	}
-	for _, name := range []string{"", "up", "anything"} {
-		if !got.Deletion.Matchers[0].Matches(name) {
-			t.Errorf("it shows series %q", name)
+	require.Equal(t, wire.NumberedDeletion{ID: 4, Deletion: d.Encoded()}, record.Decode())
+}
+
+func TestOneTenantCannotTakeAllRoomForDeletions(t *testing.T) {
+	const size = 60 << 10
+	for format, want := range map[quorate.Format][]int{18: {34, 0}, 19: {17, 8}} {
+		leader := metatest.NewCluster(t)
+		leader.Must(t, clusterstate.CreateTenant{Name: "acme", Policy: 1}, clusterstate.CreateTenant{Name: "other", Policy: 1})
+		leader.Must(t, metatest.PlanOn(metatest.Hours(0, 24), "n1"), clusterstate.ReportFormed{1, 2})
+		leader.Must(t, metatest.SealedAs(1, 1, metatest.SealOf(), 2)...)
+		s := leader.Machine.Snapshot()
+		s.Index++
+		cluster := *s.Cluster
+		cluster.Format, s.Cluster = format, &cluster
+		fill := func(tenant quorate.TenantID) (made int) {
+			for ; ; made++ {
+				d := metatest.Deletion(tenant, fmt.Sprintf("%0*d", size, made), metatest.Hours(0, 1))
+				if refused, ok := s.Apply(clusterstate.CreateDelete{Body: d.Append(nil), Sets: []quorate.ReplicaSetID{1}}, 1).(*clusterstate.Refusal); ok {
+					require.Equal(t, clusterstate.ReasonBudget, refused.Reason)
+					require.ErrorContains(t, refused, "call clean_tombstones")
+					return made
+				}
+			}
 		}
+		require.Equal(t, want, []int{fill(1), fill(2)}, "format %d", format)
 	}
 }
 

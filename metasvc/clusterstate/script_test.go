@@ -450,7 +450,8 @@ func (a *args) folds(key string) (folds []wire.NumberedDeletion) {
 		if err != nil {
 			a.err = err
 		}
-		folds = append(folds, wire.NumberedDeletion{ID: id, Deletion: metatest.Deletion(1, metric, metatest.Hours(0, 24))})
+		d := metatest.Deletion(1, metric, metatest.Hours(0, 24))
+		folds = append(folds, wire.NumberedDeletion{ID: id, Deletion: d.Encoded()})
 	}
 	return folds
 }

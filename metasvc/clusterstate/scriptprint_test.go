@@ -108,7 +108,7 @@ func printChange(c clusterstate.Change) string {
 	case *clusterstate.ReplicaSet:
 		return at + printSet(r)
 	case *clusterstate.DeletionRecord:
-		d := r.Decode().Deletion
+		d, _ := r.Decode().Deletion.Compile()
 		line := fmt.Sprintf("%s %d tenant=%d %v [%d,%d)h sets=%v", at, r.ID, d.Tenant, d.Matchers, d.MinTime/metatest.Hour, (d.MaxTime+1)/metatest.Hour, r.Sets)
 		if r.Pending {
 			line += " pending"

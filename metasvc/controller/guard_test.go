@@ -134,10 +134,7 @@ func TestProtocol19ASealFoldsInTheBytesThatAreKept(t *testing.T) {
 		t.Errorf("a seal with another body was answered %v", err)
 	}
 	s := leader.Machine.Snapshot()
-	payload, err := view{state: s}.index().sealPayload(nil, s.Sets[2])
-	if err != nil {
-		t.Fatal(err)
-	}
+	payload := view{state: s}.index().sealPayload(nil, s.Sets[2])
 	folded, ok := clusterstate.FoldedIn(payload)
 	if !ok || len(folded) != 1 || !folded[0].Is(s.Deletions[1]) {
 		t.Errorf("the payload has %v", folded)

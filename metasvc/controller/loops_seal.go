@@ -57,12 +57,9 @@ buckets:
 			if !known {
 				horizons, known = v.purged(b), true
 			}
-			payload, err := v.sealPayload(horizons, set)
-			if err == nil && len(payload) > clusterstate.MaxIntentPayload {
-				err = fmt.Errorf("its horizons and deletions take %d bytes, over the limit of %d", len(payload), clusterstate.MaxIntentPayload)
-			}
-			if err != nil {
-				failed = fmt.Errorf("seal set %d: %w", set.ID, err)
+			payload := v.sealPayload(horizons, set)
+			if len(payload) > clusterstate.MaxIntentPayload {
+				failed = fmt.Errorf("seal set %d: its horizons and deletions take %d bytes, over the limit of %d", set.ID, len(payload), clusterstate.MaxIntentPayload)
 				continue
 			}
 			if held += len(payload); held > clusterstate.MaxIntentBytes {
@@ -132,19 +129,12 @@ func (v view) moves(b *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) 
 
 // sealPayload encodes everything that a set's canonical file depends on, except the
 // set's log (PROTOCOL 14, 17).
-func (v view) sealPayload(horizons []wire.Horizon, set *clusterstate.ReplicaSet) ([]byte, error) {
+func (v view) sealPayload(horizons []wire.Horizon, set *clusterstate.ReplicaSet) []byte {
 	var deletions []*clusterstate.DeletionRecord
 	if set.Base != 0 {
 		deletions = v.state.DeletionsOf(set.Base)
 	}
-	for _, d := range deletions {
-		// A deletion in the set's log that cannot be decoded would stop its
-		// replicas.
-		if _, err := wire.DecodeDeletion(d.Body); err != nil {
-			return nil, fmt.Errorf("deletion %d: %w", d.ID, err)
-		}
-	}
-	return clusterstate.EncodePurgingSeal(horizons, deletions, v.purgeOf(set)), nil
+	return clusterstate.EncodePurgingSeal(horizons, deletions, v.purgeOf(set))
 }
 
 // planJudge requests a judgement of the seals whose reports allow a verdict. Apply

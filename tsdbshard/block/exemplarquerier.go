@@ -14,10 +14,18 @@ import (
 )
 
 // exemplarQuerier reads one tenant's exemplars.
-type exemplarQuerier struct{ t *CanonicalTenant }
+type exemplarQuerier struct {
+	t     *CanonicalTenant
+	after func(storage.SeriesRef) int64 // may be nil
+}
 
 // ExemplarQuerier returns a reader of the tenant's exemplars.
 func (t *CanonicalTenant) ExemplarQuerier() storage.ExemplarQuerier { return exemplarQuerier{t: t} }
+
+// ExemplarsAfter is ExemplarQuerier for the exemplars of each series that are later than its own time, ms.
+func (t *CanonicalTenant) ExemplarsAfter(timeOf func(storage.SeriesRef) int64) storage.ExemplarQuerier {
+	return exemplarQuerier{t: t, after: timeOf}
+}
 
 // Select returns the exemplars within [start, end], in milliseconds, of the
 // series that match all matchers of at least one of the sets, ordered by the
@@ -44,10 +52,15 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 			return q.t.f.at(pageExemplars, page, fmt.Errorf("series %d: %w", number, err))
 		}
 		list = slices.DeleteFunc(list, func(e Exemplar) bool { return e.T < start || e.T > end })
+		ref := refOf(number - q.t.entry.firstSeries)
+		if q.after != nil {
+			after := q.after(ref)
+			list = slices.DeleteFunc(list, func(e Exemplar) bool { return e.T <= after })
+		}
 		if len(list) == 0 {
 			return nil
 		}
-		if err := index.Series(refOf(number-q.t.entry.firstSeries), &builder, nil); err != nil {
+		if err := index.Series(ref, &builder, nil); err != nil {
 			return err
 		}
 		lset := builder.Labels()

@@ -3,6 +3,8 @@ package block
 import (
 	"fmt"
 
+	"github.com/prometheus/prometheus/storage"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/wire"
@@ -52,6 +54,9 @@ func (c *Canonical) Series() *SeriesCursor {
 	}
 	return s
 }
+
+// Ref returns the ref of the current series in the index of its tenant.
+func (s *SeriesCursor) Ref() storage.SeriesRef { return refOf(s.number - 1 - s.tenants[0].firstSeries) }
 
 // Next moves to the next series and reports whether there is one.
 func (s *SeriesCursor) Next() bool {

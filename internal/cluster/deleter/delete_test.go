@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/metasvc"
 )
 
@@ -229,8 +230,12 @@ func TestADeletionIsCommittedAtTheLeader(t *testing.T) {
 	if err := r.WriteBy(r.Node, ManySeries(20, r.Start)...); err != nil {
 		t.Fatal(err)
 	}
-	for i, node := range r.Nodes {
-		m := labels.MustNewMatcher(labels.MatchEqual, "i", fmt.Sprintf("%04d", i))
+	for i, node := range slices.Concat(r.Nodes, r.Nodes) {
+		if i == len(r.Nodes) { // from now on, the leader matches
+			r.Leader.Do(t, metasvc.ActivateFormat{Format: wire.DeletedSeriesFormat, Term: 1})
+			testwait.For(t, "the format in the map", func() bool { return r.Client.Map().Format() == wire.DeletedSeriesFormat })
+		}
+		m := labels.MustNewMatcher(labels.MatchRegexp, "i", fmt.Sprintf(".*%04d", i))
 		if err := r.Homes[node].DeleteSeries(t.Context(), r.Tenant, r.Start, r.Start+Hour, m); err != nil {
 			t.Fatal(err)
 		}
@@ -238,4 +243,17 @@ func TestADeletionIsCommittedAtTheLeader(t *testing.T) {
 			t.Errorf("after %d deletions %d samples are read, %v", i+1, n, err)
 		}
 	}
+}
+
+// Apply would stop the replica at this regular expression.
+func TestProtocol19TheLeaderMatchesBeforeItProposes(t *testing.T) {
+	r := NewRig(t)
+	r.Leader.Do(t, metasvc.ActivateFormat{Format: wire.DeletedSeriesFormat, Term: 1})
+	testwait.For(t, "the format in the map", func() bool { return r.Client.Map().Format() == wire.DeletedSeriesFormat })
+	if err := r.DeleteSeries(t.Context(), r.Tenant, At(0), At(0), &labels.Matcher{Type: labels.MatchRegexp, Name: "a", Value: "("}); err == nil {
+		t.Error("a deletion that does not compile has succeeded")
+	}
+	r.MustWrite(t, Metric{labels.FromStrings("__name__", "m"), []Float{{At(0), 1}, {At(1), 2}}})
+	r.MustDelete(t, At(0), At(0), Named("m"))
+	Expect(t, r.Read(t, Named("m")), `{__name__="m"}: 1=2`)
 }

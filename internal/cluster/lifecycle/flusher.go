@@ -98,6 +98,10 @@ type flushable interface {
 	Flush(ctx context.Context) error
 }
 
+// maxFrozen is the number of frozen memcaches at which a shard is flushed. Deletions between writes
+// would otherwise cut the samples of all tenants into ever more pieces.
+const maxFrozen = 64
+
 // flushTarget is one replica that can be flushed.
 type flushTarget struct {
 	group flushable
@@ -113,6 +117,8 @@ type flushTarget struct {
 	logBytes int64
 	// current reports whether the set's range includes the present.
 	current func() bool
+	// frozen returns the number of its frozen memcaches.
+	frozen func() int64
 }
 
 // flusher decides when to flush the replicas of samples and the metadata's replica. It
@@ -266,7 +272,7 @@ func (f *flusher) isDue(t flushTarget, status raftset.Status, now time.Time) boo
 	if now.Before(f.notBefore[status.Set]) {
 		return false
 	}
-	if u.endsBacklog(t) {
+	if u.endsBacklog(t) || t.frozen() >= maxFrozen {
 		return true
 	}
 	limit := f.limits.MemcacheBytes

@@ -27,6 +27,7 @@ type fakeGroup struct {
 	series  int64
 	past    bool
 	samples int64
+	frozen  int64
 
 	mu       sync.Mutex
 	memcache int64
@@ -72,6 +73,8 @@ func (g *fakeGroup) numSeries() int64 { return g.series }
 
 func (g *fakeGroup) numSamples() int64 { return g.samples }
 
+func (g *fakeGroup) numFrozen() int64 { return g.frozen }
+
 func (g *fakeGroup) current() bool { return !g.past }
 
 // holding is a replica with unflushed samples of so much memory and log.
@@ -94,7 +97,7 @@ func flusherOf(limits FlushLimits, groups ...*fakeGroup) *flusher {
 	}
 	return newFlusher(limits, func() (targets []flushTarget) {
 		for _, g := range groups {
-			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, g.numSamples, limits.LogBytes, g.current})
+			targets = append(targets, flushTarget{g, g.bytes, g.numSeries, g.numSeries, g.numSamples, limits.LogBytes, g.current, g.numFrozen})
 		}
 		return targets
 	}, slog.New(slog.DiscardHandler))
@@ -119,6 +122,13 @@ func TestAMillionNewSeriesAreFlushed(t *testing.T) {
 	if got := flushedOf(groups); !slices.Equal(got, []int{1}) {
 		t.Errorf("flushed %v, want the second", got)
 	}
+}
+
+func TestManyFrozenMemcachesAreFlushed(t *testing.T) {
+	groups := []*fakeGroup{holding(1, 1), holding(1, 1)}
+	groups[0].frozen, groups[1].frozen = maxFrozen-1, maxFrozen
+	flusherOf(FlushLimits{}, groups...).pass(t.Context(), time.Now())
+	require.Equal(t, []int{1}, flushedOf(groups))
 }
 
 // Half a million series fill 64 MiB with their first six samples.
@@ -235,7 +245,7 @@ func TestTheTimesOfReplicasThatAreGoneAreForgotten(t *testing.T) {
 	f.pass(t.Context(), time.Now())
 	left := groups[:1]
 	f.targets = func() []flushTarget {
-		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, left[0].numSamples, mib, left[0].current}}
+		return []flushTarget{{left[0], left[0].bytes, left[0].numSeries, left[0].numSeries, left[0].numSamples, mib, left[0].current, left[0].numFrozen}}
 	}
 	f.pass(t.Context(), time.Now())
 	if len(f.unflushed) != 1 {

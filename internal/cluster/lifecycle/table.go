@@ -113,7 +113,7 @@ func (t *table) flushTargets(metadata *raftset.Group, logBytes int64, now func()
 	var targets []flushTarget
 	if metadata != nil {
 		none := func() int64 { return 0 }
-		targets = append(targets, flushTarget{metadata, none, none, none, none, min(logBytes, metaLogBytes), func() bool { return false }})
+		targets = append(targets, flushTarget{metadata, none, none, none, none, min(logBytes, metaLogBytes), func() bool { return false }, none})
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,7 +123,7 @@ func (t *table) flushTargets(metadata *raftset.Group, logBytes int64, now func()
 			defined := func() int64 { return shard.Footprint().Series }
 			samples := func() int64 { return int64(shard.Samples()) } //nolint:gosec // far below 2^63
 			current := func() bool { return shard.Bounds().Range.Contains(now().UnixMilli()) }
-			targets = append(targets, flushTarget{r.group, shard.MemcacheBytes, shard.MemcacheSeries, defined, samples, logBytes, current})
+			targets = append(targets, flushTarget{r.group, shard.MemcacheBytes, shard.MemcacheSeries, defined, samples, logBytes, current, shard.FrozenMemcaches})
 		}
 	}
 	return targets

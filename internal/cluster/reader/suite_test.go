@@ -137,7 +137,7 @@ func (s *suiteStore) layer(q *reader.Querier, view replicas.View) (layer.Layer, 
 	ctx, cancel := context.WithCancel(s.t.Context())
 	q.AddStream(cancel)
 	s.offered <- view
-	next, err := remoteread.Pin(ctx, s.peers, s.home, []remoteread.PinSet{{Mode: replicas.PinConfirmed}})
+	next, err := remoteread.Pin(ctx, s.peers, s.home, quorate.NewestFormat, []remoteread.PinSet{{Mode: replicas.PinConfirmed}})
 	if err != nil {
 		return nil, err
 	}
@@ -338,10 +338,11 @@ func (s *suiteStore) deletions(tenant quorate.TenantID) []wire.NumberedDeletion 
 	if !s.way.deleted {
 		return nil
 	}
-	return []wire.NumberedDeletion{{ID: 1, Deletion: wire.Deletion{
+	d := wire.Deletion{
 		Tenant: tenant, MinTime: math.MinInt64, MaxTime: math.MaxInt64,
 		Matchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, deletedLabel, "x")},
-	}}}
+	}
+	return []wire.NumberedDeletion{{ID: 1, Deletion: d.Encoded()}}
 }
 
 // Querier reads what a query pins of the tenant's shard.

@@ -15,6 +15,10 @@ import (
 // pinRequest requests views of a node's replicas of some sets.
 type pinRequest struct{ Sets []PinSet }
 
+// sharedDeletionsFormat is the first format in which every node accepts a request that has the bytes of
+// a deletion only once. One deletion may name thousands of sets.
+const sharedDeletionsFormat quorate.Format = 19
+
 // PinSet requests a view of one set.
 type PinSet struct {
 	Set  quorate.ReplicaSetID
@@ -24,12 +28,18 @@ type PinSet struct {
 	Deletions []wire.NumberedDeletion
 }
 
-func (r pinRequest) message() *nodeproto.PinRequest {
+func (r pinRequest) message(format quorate.Format) *nodeproto.PinRequest {
 	m := &nodeproto.PinRequest{}
+	sent := make(map[uint64]bool)
 	for _, s := range r.Sets {
 		set := &nodeproto.PinSet{Set: uint64(s.Set), Mode: nodeproto.PinSet_Mode(s.Mode)}
 		for _, d := range s.Deletions {
-			set.Deletions = append(set.Deletions, &nodeproto.NumberedDeletion{Id: d.ID, Deletion: d.Deletion.Append(nil)})
+			deletion := &nodeproto.NumberedDeletion{Id: d.ID}
+			if !sent[d.ID] {
+				deletion.Deletion = d.Deletion.Append(nil)
+				sent[d.ID] = format >= sharedDeletionsFormat
+			}
+			set.Deletions = append(set.Deletions, deletion)
 		}
 		m.Sets = append(m.Sets, set)
 	}
@@ -38,6 +48,7 @@ func (r pinRequest) message() *nodeproto.PinRequest {
 
 func readPinRequest(m *nodeproto.PinRequest) (r pinRequest, err error) {
 	r.Sets = make([]PinSet, len(m.GetSets()))
+	received := make(map[uint64]wire.EncodedDeletion)
 	for i, set := range m.GetSets() {
 		s := &r.Sets[i]
 		s.Set, s.Mode = quorate.ReplicaSetID(set.GetSet()), replicas.PinMode(set.GetMode())
@@ -45,9 +56,12 @@ func readPinRequest(m *nodeproto.PinRequest) (r pinRequest, err error) {
 			return pinRequest{}, fmt.Errorf("%w: a view of set %v in mode %v", router.ErrMessage, s.Set, set.GetMode())
 		}
 		for _, d := range set.GetDeletions() {
-			deletion, err := wire.DecodeDeletion(d.GetDeletion())
-			if err != nil {
-				return pinRequest{}, fmt.Errorf("%w: deletion %d: %w", router.ErrMessage, d.GetId(), err)
+			deletion, known := received[d.GetId()]
+			if !known {
+				if deletion, err = wire.ReadDeletion(d.GetDeletion()); err != nil {
+					return pinRequest{}, fmt.Errorf("%w: deletion %d: %w", router.ErrMessage, d.GetId(), err)
+				}
+				received[d.GetId()] = deletion
 			}
 			s.Deletions = append(s.Deletions, wire.NumberedDeletion{ID: d.GetId(), Deletion: deletion})
 		}

@@ -161,15 +161,6 @@ func (r *Replica) proposeWrite(ctx context.Context, term uint64, batch []byte) (
 	return propose[*wire.BatchResult](ctx, r, term, wire.KindWrite, batch)
 }
 
-// Delete proposes one encoded wire.Deletion and returns the result of Apply. This
-// replica must be the leader.
-func (r *Replica) Delete(ctx context.Context, deletion []byte) (*tsdbshard.DeleteResult, error) {
-	if r.takesNothing() {
-		return &tsdbshard.DeleteResult{Sealed: true}, nil
-	}
-	return propose[*tsdbshard.DeleteResult](ctx, r, r.leadingTerm(), wire.KindDelete, deletion)
-}
-
 // takesNothing reports whether the set is sealed, as far as this replica knows. A seal
 // is final (PROTOCOL 14), so a further log entry would not change the outcome. Until
 // the metadata has the seal, writers retry over and over, and each retry would be an

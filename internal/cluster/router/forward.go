@@ -148,8 +148,11 @@ func (r *Router) NewestRecord(ctx context.Context, id quorate.ReplicaSetID) (*me
 // none. Once another node leads, ask stops waiting, because the old leader is not
 // expected to answer.
 func (r *Router) ask(ctx context.Context, node quorate.NodeID, method nodeproto.SetMethod, req []byte, successor func(context.Context) quorate.NodeID) (*nodeproto.SetResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, ForwardTimeout)
-	defer cancel()
+	if method != nodeproto.MethodSetDelete { // the leader may match for longer, and has a limit of its own
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, ForwardTimeout)
+		defer cancel()
+	}
 	ctx, replace := context.WithCancelCause(ctx)
 	defer replace(nil)
 	defer whileWaiting(ctx, func(ctx context.Context) bool {

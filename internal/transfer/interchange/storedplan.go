@@ -55,7 +55,7 @@ type StoredTenant struct {
 type storedBlock struct {
 	salvage.Source
 	version   string // tells its contents apart
-	deletions []wire.NumberedDeletion
+	deletions []wire.Deletion
 	// counts has the series and samples of each tenant.
 	counts map[quorate.TenantID][2]uint64
 }
@@ -206,7 +206,13 @@ func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool
 	}
 	stored := &storedBlock{Source: source, version: c.Version, counts: make(map[quorate.TenantID][2]uint64)}
 	if known != nil {
-		stored.deletions = known.DeletionsOf(c.Set)
+		for _, d := range known.DeletionsOf(c.Set) {
+			compiled, err := d.Deletion.Compile()
+			if err != nil {
+				return nil, false, fmt.Errorf("deletion %d needs a newer version: %w", d.ID, err)
+			}
+			stored.deletions = append(stored.deletions, compiled)
+		}
 	}
 	// An open replica that is not in use has missed the deletions in its set's later log.
 	if c.Sealed && (known == nil || known.Set(c.Set) == nil || known.Set(c.Set).Sealed == nil) || !c.Sealed && !inUse && p.home.Metadata != nil {

@@ -150,7 +150,7 @@ func (i *importer) sendSeries(ctx context.Context, w *seriesWriter, b *part, ten
 	}
 	var deleted tombstones.Intervals
 	for n := range b.stored.deletions {
-		if d := &b.stored.deletions[n].Deletion; d.Tenant == tenant && matchesAny(s.Labels, [][]*labels.Matcher{d.Matchers}) {
+		if d := &b.stored.deletions[n]; d.Tenant == tenant && matchesAny(s.Labels, [][]*labels.Matcher{d.Matchers}) {
 			deleted = deleted.Add(tombstones.Interval{Mint: d.MinTime, Maxt: d.MaxTime})
 		}
 	}

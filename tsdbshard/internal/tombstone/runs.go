@@ -3,6 +3,8 @@ package tombstone
 import (
 	"slices"
 	"sort"
+
+	"github.com/quorate/quorate/internal/query/selection"
 )
 
 // Run is the refs from First to End, End exclusive.
@@ -18,6 +20,23 @@ func (r Runs) Add(ref uint32) Runs {
 		return r
 	}
 	return append(r, Run{First: ref, End: ref + 1})
+}
+
+// RunsOf returns the refs of a set.
+func RunsOf(set selection.Set) Runs {
+	r := make(Runs, len(set))
+	for i, run := range set {
+		r[i] = Run{First: run.Start, End: run.End}
+	}
+	return r
+}
+
+func (r Runs) set() selection.Set {
+	set := make(selection.Set, len(r))
+	for i, run := range r {
+		set[i] = selection.Run{Start: run.First, End: run.End}
+	}
+	return set
 }
 
 func (r Runs) has(ref uint32) bool {
