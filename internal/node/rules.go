@@ -77,6 +77,7 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 	if err != nil {
 		return nil, err
 	}
+	to.QueueBytes = memoryPlan(s.settings).Alerts
 	var externalURL *url.URL
 	if text := s.settings.Ruler.ExternalURL; text != "" {
 		if externalURL, err = url.Parse(text); err != nil {

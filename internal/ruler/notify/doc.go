@@ -4,7 +4,7 @@
 //
 // Invariants:
 //
-//   - Each tenant has its own queue for each Alertmanager.
+//   - Each tenant has its own queue for each Alertmanager, bounded by number and by bytes.
 //   - An alert that was not delivered is in the Status until it is delivered or has expired. The
 //     delivery of other alerts does not hide it.
 //   - Neither the Status nor the log has credentials, or the body of an Alertmanager's answer.

@@ -32,6 +32,8 @@ type Config struct {
 	TenantLabel string
 	// Tenancy has the header that names the tenant in each request.
 	Tenancy tenancy.Config
+	// QueueBytes bounds the labels, annotations and links of each tenant's queued alerts. 0 means defaultQueueBytes.
+	QueueBytes int64
 }
 
 // Notifier sends the alerts of all tenants of a node. It is safe for concurrent use.

@@ -225,6 +225,29 @@ func TestAFullQueueIsReported(t *testing.T) {
 	awaitUndelivered(t, n, Undelivered{Alerts: len(storm), Why: "the oldest are dropped"})
 }
 
+func TestATenantsQueueIsBoundedByBytes(t *testing.T) {
+	a := newAlertmanager(t, httptest.NewServer, http.StatusOK)
+	n := start(t, Config{QueueBytes: 1 << 20}, `alertmanagers: [{static_configs: [{targets: [%q]}]}]`, a.Listener.Addr())
+	resume := sync.OnceFunc(a.mu.Unlock)
+	a.mu.Lock()
+	defer resume()
+	const alerts = 500
+	for i := range alerts {
+		n.Send(1, "storm", firing(strconv.Itoa(i)+strings.Repeat("x", 10<<10)))
+	}
+	n.Send(2, "calm", firing("A"))
+	dropped := n.Status().Undelivered[unqueued]
+	require.Equal(t, []quorate.TenantID{1}, dropped.Tenants)
+	require.Equal(t, errTooLarge.Error(), dropped.Why)
+	require.GreaterOrEqual(t, dropped.Alerts, alerts-2*(1<<20)/(10<<10)-2, "a request and the queue have at most the limit each")
+
+	resume()
+	testwait.For(t, "the queue to take alerts again", func() bool {
+		n.Send(1, "storm", firing(strconv.Itoa(alerts-1)+strings.Repeat("x", 10<<10)))
+		return n.Status().Undelivered[unqueued].Alerts < dropped.Alerts
+	})
+}
+
 func TestAlertsFollowTheDiscovery(t *testing.T) {
 	old, next := newAlertmanager(t, httptest.NewServer, http.StatusBadGateway), newAlertmanager(t, httptest.NewServer, http.StatusOK)
 	file := filepath.Join(t.TempDir(), "targets.json")

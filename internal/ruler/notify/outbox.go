@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ const queuedAlerts = 10_000
 
 var (
 	errOverflow = fmt.Errorf("over %d alerts of a tenant wait for an Alertmanager, so the oldest are dropped", queuedAlerts)
+	errTooLarge = errors.New("the alerts of a tenant that wait for an Alertmanager take too much memory, so further ones are dropped")
 	errRemoved  = errors.New("discovery has removed it")
 	// errInvalid comes from an Alertmanager that works. It keeps the valid alerts of the request.
 	errInvalid = errors.New("it rejects some alerts as invalid (400), and its log says why")
@@ -31,6 +33,7 @@ type outbox struct {
 	manager  *manager
 	// registry has the manager's metrics, which alone show the lengths of its queues.
 	registry *prometheus.Registry
+	sizes    alertSizes
 }
 
 func (n *Notifier) openOutbox(tenant quorate.TenantID, name string) (o *outbox, err error) {
@@ -44,21 +47,33 @@ func (n *Notifier) openOutbox(tenant quorate.TenantID, name string) (o *outbox, 
 	return o, nil
 }
 
-// add queues alerts. It returns errOverflow if they displace others, or each other.
+// add queues alerts. It returns errOverflow if they displace others, or each other, and errTooLarge if it drops them.
 func (o *outbox) add(alerts []*notifier.Alert) error {
-	before, err := o.registry.Gather()
+	waiting, err := o.longestQueue()
+	o.sizes.keepLast(waiting)
+	if waiting > 0 && o.sizes.sum+bytesOf(alerts) > cmp.Or(o.notifier.config.QueueBytes, defaultQueueBytes) {
+		return errTooLarge
+	}
+	o.sizes.add(alerts)
 	o.manager.Send(alerts...)
-	for _, family := range before {
+	if waiting+len(alerts) > queuedAlerts {
+		return errOverflow
+	}
+	return err
+}
+
+// longestQueue returns the number of alerts that wait for the slowest Alertmanager.
+func (o *outbox) longestQueue() (alerts int, err error) {
+	families, err := o.registry.Gather()
+	for _, family := range families {
 		if family.GetName() != "prometheus_notifications_queue_length" {
 			continue
 		}
 		for _, queue := range family.GetMetric() {
-			if int(queue.GetGauge().GetValue())+len(alerts) > queuedAlerts {
-				return errOverflow
-			}
+			alerts = max(alerts, int(queue.GetGauge().GetValue()))
 		}
 	}
-	return err
+	return alerts, err
 }
 
 // deliver makes a request of the manager, and records the result.
