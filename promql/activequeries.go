@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/querylog"
 )
@@ -39,6 +40,29 @@ type activeQuery struct {
 	from         string
 	who, address string
 	read         *queryctx.Reading // counts what it reads, or nil
+	client       *slowclient.Client
+	// onlyIfSlow marks a request that is no query. It shows only while its client is slow.
+	onlyIfSlow bool
+}
+
+// slowAfter is how far a client is behind when its request shows, even if that is no query.
+const slowAfter = time.Second
+
+// belongTo says whose query it is.
+func (q *activeQuery) belongTo(ctx context.Context, r *request) {
+	q.tenant, q.from, q.read = r.name, r.sender(ctx), &r.read
+	q.who, q.address, q.client = r.who, r.address, slowclient.Of(ctx)
+	if !r.namesUnknown { // else no tenant's users may see the query
+		q.tenantIDs = r.tenants
+	}
+}
+
+func (q *activeQuery) shows() bool { return !q.onlyIfSlow || q.client.Delay().Behind >= slowAfter }
+
+// stop cancels the query for an operator. It aborts an answer that has begun.
+func (q *activeQuery) stop() {
+	q.client.Cut()
+	q.cancel(errCanceledByHand)
 }
 
 // newActiveQueries starts the query numbers at a random number, so that they differ
@@ -50,24 +74,24 @@ func newActiveQueries(answered func(time.Duration)) *activeQueries {
 // errCanceledByHand is the cause of a query that an operator cancelled.
 var errCanceledByHand = errors.New("the query was cancelled by an operator")
 
-// list lists a query while do runs, and lets operators cancel it. do returns the number of
-// samples that it has read. Afterwards, queried is told what the query has cost.
+// list lists a query while do runs and until its answer is written, and lets operators cancel it. do returns the
+// number of samples that it has read. Afterwards, queried is told what the query has cost.
 func (a *activeQueries) list(ctx context.Context, q *activeQuery, queried costs, do func(context.Context) (samples int64, err error)) (err error) {
 	samples, request := int64(0), ctx
 	r, ok := requestOf(ctx)
 	if ok {
-		q.tenant, q.from, q.read = r.name, r.sender(ctx), &r.read
-		q.who, q.address = r.who, r.address
-		if !r.namesUnknown { // else no tenant's users may see the query
-			q.tenantIDs = r.tenants
-		}
+		q.belongTo(ctx, r)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	q.cancel = cancel
 	a.add(q)
+	if d := deliveryOf(ctx); d != nil {
+		d.keepListed(q)
+	} else {
+		defer a.remove(q)
+	}
 	defer func() {
-		a.remove(q)
 		took := time.Since(q.since)
 		if a.answered != nil {
 			a.answered(took)
@@ -123,7 +147,7 @@ func (a *activeQueries) of(tenant string, all bool) []*activeQuery {
 	defer a.mu.Unlock()
 	var list []*activeQuery
 	for _, q := range a.all {
-		if all || q.tenant == tenant {
+		if (all || q.tenant == tenant) && q.shows() {
 			list = append(list, q)
 		}
 	}
@@ -185,7 +209,7 @@ func (a *API) serveCancelQuery(all bool) http.HandlerFunc {
 		id := r.PathValue("id")
 		for _, q := range a.active.of(nameOf(r), all) {
 			if q.id() == id {
-				q.cancel(errCanceledByHand)
+				q.stop()
 				a.config.Canceled(r.Context(), q.tenant)
 				a.respond(w, q.describe(), nil)
 				return
@@ -222,7 +246,7 @@ func (a *API) Queries(covers querylog.Covers) querylog.Report {
 func (a *API) CancelQuery(id string) *querylog.Running {
 	for _, q := range a.active.of("", true) {
 		if q.id() == id {
-			q.cancel(errCanceledByHand)
+			q.stop()
 			canceled := q.running(time.Now())
 			return &canceled
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 // The paths under which the API is served: Prometheus', Mimir's, and Cortex' former
@@ -41,6 +42,7 @@ type API struct {
 	exports *queryTurns // which last as long as their clients read
 	memory  *memory
 	texts   *memory // for parsed texts
+	queues
 	active  *activeQueries
 	known   *familyCache
 	use     useCounter
@@ -49,6 +51,29 @@ type API struct {
 	answers sync.Pool // of *sampledAnswer
 	// preparing tracks the goroutine that Config.Prepare starts.
 	preparing sync.WaitGroup
+}
+
+// queues have the turns that last until an answer is written.
+type queues struct {
+	reads, lists *fairqueue.Queue
+	// smallTexts and unsent count the bytes of texts and of results that are too small for a reservation.
+	smallTexts, unsent *fairqueue.Queue
+}
+
+// renewed returns the queues for a configuration. It keeps those whose size has not changed.
+func (q queues) renewed(c Config) queues {
+	sized := func(old *fairqueue.Queue, most int) *fairqueue.Queue {
+		if old != nil && old.Most() == most {
+			return old
+		}
+		return fairqueue.NewQueue(most)
+	}
+	return queues{
+		reads:      sized(q.reads, c.Read.Concurrency),
+		lists:      sized(q.lists, listsAtOnce),
+		smallTexts: sized(q.smallTexts, smallTextBytes),
+		unsent:     sized(q.unsent, c.Engine.Concurrency*unreserved),
+	}
 }
 
 // New creates the API. Its error names the invalid setting.
@@ -87,7 +112,7 @@ func (a *API) WithConfig(config Config) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &API{config: config, origin: origin, metrics: a.metrics, theirs: a.theirs, turns: a.turns, exports: a.exports, memory: a.memory, texts: a.texts, active: a.active, known: a.known, started: a.started}
+	next := &API{config: config, origin: origin, metrics: a.metrics, theirs: a.theirs, turns: a.turns, exports: a.exports, memory: a.memory, texts: a.texts, queues: a.queues, active: a.active, known: a.known, started: a.started}
 	if config.Engine.Concurrency != a.turns.GetMaxConcurrent() {
 		next.turns = newTurns(config.Engine.Concurrency, a.metrics.waiting)
 	}
@@ -104,6 +129,7 @@ func (a *API) WithConfig(config Config) (*API, error) {
 
 // build creates the parts that depend on the configuration.
 func (a *API) build() {
+	a.queues = a.queues.renewed(a.config)
 	a.source = &queryable{of: readOf}
 	a.use = useCounter{a.config.Use, a.config.Now}
 	registry := features.NewRegistry()

@@ -10,7 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
@@ -92,62 +94,99 @@ func TestAttemptsAreClosedOnceAndTheirMemoryIsGivenBack(t *testing.T) {
 					t.Errorf("attempt %d is closed %d times", i, a.closed)
 				}
 			}
-			if m.taken != 0 || m.running != 0 || len(m.queued) != 0 {
-				t.Errorf("%d bytes are still reserved, %d queries count as running, %d wait", m.taken, m.running, len(m.queued))
+			if m.taken.Used() != 0 || m.running.Used() != 0 || len(m.queued) != 0 {
+				t.Errorf("%d bytes are still reserved, %d queries count as running, %d wait", m.taken.Used(), m.running.Used(), len(m.queued))
 			}
 		})
 	}
 }
 
+// queries reserve megabytes of one memory.
+type queries struct {
+	*memory
+	admitted chan *reservation
+}
+
+func newQueries(c EngineConfig) queries {
+	return queries{newMemory(c, prometheus.NewGauge(prometheus.GaugeOpts{})), make(chan *reservation, 10)}
+}
+
+// try returns nil if the query would have to wait.
+func (q queries) try(tenant string, megabytes int64) *reservation {
+	r := q.open(fairqueue.Tenant{Name: tenant})
+	if q.tryTake(r, megabytes<<20) {
+		return r
+	}
+	q.close(r)
+	return nil
+}
+
+// enqueue starts a query that waits until it is admitted, or the test ends.
+func (q queries) enqueue(ctx context.Context, tenant string, megabytes int64) {
+	go func() {
+		if r := q.open(fairqueue.Tenant{Name: tenant}); q.take(ctx, r, megabytes<<20) == nil {
+			q.admitted <- r
+		}
+	}()
+	synctest.Wait()
+}
+
 // A query that waits for all of the memory must not delay those that fit into the rest.
 func TestSmallerQueriesPassOneThatWaits(t *testing.T) {
-	m := newMemory(EngineConfig{MaxMemoryBytes: 100 << 20, Processors: 10}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-	if !m.tryTake(fairqueue.Tenant{}, 10<<20, 0) {
-		t.Fatal("no memory to begin with")
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() { done <- m.take(ctx, fairqueue.Tenant{}, 500<<20) }()
-	for waits := 0; waits == 0; {
-		m.mu.Lock()
-		waits = len(m.queued)
-		m.mu.Unlock()
-	}
-	if !m.tryTake(fairqueue.Tenant{}, 20<<20, 0) {
-		t.Error("a query that fits has to wait")
-	}
-	m.mu.Lock()
-	m.queued[0].since = time.Now().Add(-2 * patience)
-	m.mu.Unlock()
-	if m.tryTake(fairqueue.Tenant{}, 20<<20, 0) {
-		t.Error("others pass one that has waited for long")
-	}
-	cancel()
-	if err := <-done; err == nil {
-		t.Error("it has memory that is not there")
-	}
-	m.give(fairqueue.Tenant{}, 30<<20, true)
-	if m.taken != 0 {
-		t.Errorf("%d bytes are still taken", m.taken)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		q := newQueries(EngineConfig{MaxMemoryBytes: 100 << 20, Processors: 10})
+		first := q.try("a", 10)
+		q.enqueue(t.Context(), "a", 500)
+		second := q.try("a", 20)
+		require.NotNil(t, second, "a query that fits")
+		require.NoError(t, waiting.For(t.Context(), 2*patience))
+		require.Nil(t, q.try("a", 20), "no query passes one that has waited for long")
+		other := q.try("b", 50)
+		require.NotNil(t, other, "it waits for its own tenant, which must not delay another")
+		require.Empty(t, q.admitted)
+		for _, r := range []*reservation{first, second, other} {
+			q.close(r)
+		}
+		q.close(<-q.admitted)
+		require.Zero(t, q.taken.Used())
+	})
 }
 
 func TestQueriesUseSpareMemory(t *testing.T) {
 	spare := int64(50 << 20)
-	m := newMemory(EngineConfig{MaxMemoryBytes: 100 << 20, SpareBytes: func() int64 { return spare }, Processors: 10}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-	if !m.tryTake(fairqueue.Tenant{}, 100<<20, 0) || !m.tryTake(fairqueue.Tenant{}, 50<<20, 0) {
-		t.Error("spare memory is not used")
-	}
-	if m.tryTake(fairqueue.Tenant{}, 1, 0) {
-		t.Error("more than the spare memory is used")
-	}
-	m.give(fairqueue.Tenant{}, 60<<20, true)
-	if spare = 0; m.tryTake(fairqueue.Tenant{}, 11<<20, 0) {
-		t.Error("memory that is no longer spare is used")
-	}
-	if !m.tryTake(fairqueue.Tenant{}, 10<<20, 0) {
-		t.Error("the queries' own memory is not used")
-	}
+	q := newQueries(EngineConfig{MaxMemoryBytes: 100 << 20, SpareBytes: func() int64 { return spare }, Processors: 10})
+	require.NotNil(t, q.try("", 90))
+	borrower := q.try("", 60)
+	require.NotNil(t, borrower)
+	require.Nil(t, q.try("", 1), "more than the spare memory")
+	q.close(borrower)
+	spare = 0
+	require.Nil(t, q.try("", 11), "memory that is no longer spare")
+	require.NotNil(t, q.try("", 10))
+}
+
+func TestOneTenantCannotTakeAllMemoryOfQueries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := newQueries(EngineConfig{MaxMemoryBytes: 100 << 20, ProcessMemoryBytes: 1000 << 20, Processors: 4})
+		storm := q.try("storm", 500)
+		require.NotNil(t, storm, "a query that is alone")
+		require.Nil(t, q.try("storm", 1))
+		q.enqueue(t.Context(), "storm", 1000)
+		require.NoError(t, waiting.For(t.Context(), 2*patience))
+
+		large := q.try("calm", 400)
+		require.NotNil(t, large, "the process has the memory for both")
+		q.close(large)
+		q.close(storm)
+		storm = <-q.admitted
+		require.Nil(t, q.try("calm", 400), "the process has no memory left")
+		q.enqueue(t.Context(), "calm", 400)
+		q.enqueue(t.Context(), "storm", 1000)
+		require.NoError(t, waiting.For(t.Context(), 2*patience))
+		require.NotNil(t, q.try("third", 25), "the reserve")
+		q.close(storm)
+		require.Equal(t, "calm", (<-q.admitted).tenant.Name)
+	})
 }
 
 // The amount for which a query waited is more than it needs, because each wait doubles
@@ -165,45 +204,37 @@ func TestAnEvaluatedQueryHoldsWhatItTook(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.evaluated()
-	if m.taken != 40<<20-unreserved || m.running != 0 {
-		t.Errorf("%d bytes are taken, %d queries count as running", m.taken, m.running)
+	if m.taken.Used() != 40<<20-unreserved || m.running.Used() != 0 {
+		t.Errorf("%d bytes are taken, %d queries count as running", m.taken.Used(), m.running.Used())
 	}
 	s.release()
-	if m.taken != 0 {
-		t.Errorf("%d bytes are taken by nobody", m.taken)
+	if m.taken.Used() != 0 {
+		t.Errorf("%d bytes are taken by nobody", m.taken.Used())
 	}
 }
 
-// Large queries of a tenant that has some running come after the first of another tenant.
+// Large queries of a tenant that has some running come after those of another tenant.
 func TestMemoryGoesToTheTenantThatHadTheLeast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMemory(EngineConfig{MaxMemoryBytes: 100 << 20, Processors: 1}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-		if !m.tryTake(fairqueue.Tenant{Name: "storm"}, 10<<20, 0) {
-			t.Fatal("no memory to begin with")
-		}
-		admitted := make(chan string, 3)
+		q := newQueries(EngineConfig{MaxMemoryBytes: 100 << 20, Processors: 2})
+		running, beside := q.try("storm", 10), q.try("beside", 10)
 		for _, tenant := range []string{"storm", "storm", "calm"} {
-			go func() {
-				if err := m.take(t.Context(), fairqueue.Tenant{Name: tenant}, 10<<20); err != nil {
-					t.Error(err)
-				}
-				admitted <- tenant
-			}()
-			synctest.Wait()
+			q.enqueue(t.Context(), tenant, 10)
 		}
-		if len(admitted) > 0 {
-			t.Errorf("%s runs beside as many queries as there are processors", <-admitted)
-		}
-		running := "storm"
+		require.Empty(t, q.admitted, "as many queries run as there are processors")
 		for _, want := range []string{"calm", "storm", "storm"} {
-			m.give(fairqueue.Tenant{Name: running}, 10<<20, true)
-			if running = <-admitted; running != want {
-				t.Errorf("%s is next, want %s", running, want)
-			}
+			q.close(running)
+			running = <-q.admitted
+			require.Equal(t, want, running.tenant.Name)
 		}
-		m.give(fairqueue.Tenant{Name: running}, 10<<20, true)
-		if m.taken != 0 || m.running != 0 {
-			t.Errorf("%d bytes are still taken by %d queries", m.taken, m.running)
+		q.close(beside)
+		beside = q.try("storm", 10)
+		calm := q.try("calm", 10)
+		require.NotNil(t, calm, "one tenant has all processors")
+		for _, r := range []*reservation{running, beside, calm} {
+			q.close(r)
 		}
+		require.Zero(t, q.taken.Used())
+		require.Zero(t, q.running.Used())
 	})
 }

@@ -25,6 +25,7 @@
 //     step that does not check its context is short, and a cancelled query ends within
 //     about a second.
 //   - A response holds its resources (views, a turn) only as long as its client keeps
-//     reading: see Config.WriteStall.
+//     reading: see Config.WriteStall. If others wait for them, a slow client is cut off
+//     sooner: see package fairqueue.
 //   - Only errors.go maps storage errors to status codes, by their quorate.ErrorKind.
 package promql

@@ -111,6 +111,9 @@ func (q listedQuery) Exec(ctx context.Context) *upstream.Result {
 		result = q.repeatedQuery.Exec(ctx)
 		return q.Stats().Samples.TotalSamples, result.Err
 	})
+	if err == nil {
+		deliveryOf(ctx).keepResult(ctx, q.share.unreservedBytes())
+	}
 	if r, ok := requestOf(ctx); ok && r.parameters.Get("stats") == "all" {
 		r.plan = q.Explain()
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
@@ -88,17 +89,14 @@ func listBytes(list []string) int64 {
 // processor from other queries meanwhile.
 func (s *share) hold(ctx context.Context, bytes int64) error {
 	s.mu.Lock()
-	s.taken = bytes
-	enough := bytes-unreserved <= s.held
+	s.taken, s.client = bytes, slowclient.Of(ctx)
+	enough := bytes-unreserved <= s.heldLocked()
 	s.mu.Unlock()
 	if !enough {
 		s.release() // so that no two wait for each other
-		if err := s.of.take(ctx, s.turn(), bytes-unreserved); err != nil {
+		if err := s.await(ctx, bytes-unreserved); err != nil {
 			return err
 		}
-		s.mu.Lock()
-		s.held, s.running = bytes-unreserved, true
-		s.mu.Unlock()
 	}
 	s.evaluated()
 	return nil

@@ -36,11 +36,11 @@ func TestAListOfLabelsIsWholeOrTooLarge(t *testing.T) {
 		if tooLarge := quorate.KindOf(err) == quorate.TooLarge; len(list) != c.want || tooLarge != (c.want == 0) {
 			t.Errorf("%+v: %d values, %v", c, len(list), err)
 		}
-		if want := max(listBytes(list)-unreserved, 0); err == nil && m.taken != want {
-			t.Errorf("%+v: %d bytes are reserved, want %d", c, m.taken, want)
+		if want := max(listBytes(list)-unreserved, 0); err == nil && m.taken.Used() != want {
+			t.Errorf("%+v: %d bytes are reserved, want %d", c, m.taken.Used(), want)
 		}
-		if lists.room.release(); m.taken != 0 || m.running != 0 {
-			t.Errorf("%+v: %d bytes and %d processors stay reserved", c, m.taken, m.running)
+		if lists.room.release(); m.taken.Used() != 0 || m.running.Used() != 0 {
+			t.Errorf("%+v: %d bytes and %d processors stay reserved", c, m.taken.Used(), m.running.Used())
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -15,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	memoryplan "github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
@@ -30,22 +29,29 @@ import (
 // Of those that wait, the tenant is next whose reserving queries ran for the shortest time.
 type memory struct {
 	waiting prometheus.Gauge
-	atOnce  int
+	atOnce  int64
 	process int64        // the memory of the process
 	beside  func() int64 // is subtracted from process, or nil
 
 	mu      sync.Mutex
 	bytes   int64
 	spare   func() int64 // is added to bytes, or nil
-	taken   int64
-	sorting int64    // is reserved apart from taken; see reorderRoom
-	running int      // number of evaluating queries with a reservation
-	queued  []*place // in order of arrival
+	taken   fairqueue.Usage
+	sorting int64           // is reserved apart from taken; see reorderRoom
+	running fairqueue.Usage // counts the evaluating queries with a reservation
+	queued  []*place        // in order of arrival
 	tenants *fairqueue.Ledger
+}
+
+// reservation is what one query holds of a memory.
+type reservation struct {
+	tenant         fairqueue.Tenant
+	bytes, running *fairqueue.Hold
 }
 
 // place is a query's place in the queue.
 type place struct {
+	*reservation
 	of    *fairqueue.Account
 	need  int64
 	since time.Time
@@ -61,7 +67,7 @@ func newMemory(c EngineConfig, waiting prometheus.Gauge) *memory {
 		spare:   c.SpareBytes,
 		waiting: waiting,
 		tenants: fairqueue.NewLedger(),
-		atOnce:  cmp.Or(c.Processors, runtime.GOMAXPROCS(0)),
+		atOnce:  int64(cmp.Or(c.Processors, runtime.GOMAXPROCS(0))),
 		beside:  c.BesideBytes,
 		process: cmp.Or(c.ProcessMemoryBytes, debug.SetMemoryLimit(-1)), // a negative value only reads the limit
 	}
@@ -84,13 +90,19 @@ func (m *memory) mostForOne() int64 {
 	return max(m.process-m.beside(), memoryplan.SharesOf(m.process).MinQuery)
 }
 
-// fits reports whether more memory is free.
-func (m *memory) fits(more int64) bool {
+// limit returns the present total.
+func (m *memory) limit() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.limitLocked()
+}
+
+func (m *memory) limitLocked() int64 {
 	most := m.bytes
 	if m.spare != nil {
 		most += m.spare()
 	}
-	return m.taken+more <= min(most, m.mostForOne())
+	return min(most, m.mostForOne())
 }
 
 // MemoryBytes returns the memory that queries have reserved.
@@ -99,24 +111,7 @@ func (a *API) MemoryBytes() int64 { return a.memory.reserved() + a.texts.reserve
 func (m *memory) reserved() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.taken + m.sorting
-}
-
-// tryTake reserves more memory for a query that holds some, unless another has waited
-// for long. It succeeds if the memory is free, or if no other query holds any.
-func (m *memory) tryTake(t fairqueue.Tenant, more, held int64) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	late := len(m.queued) > 0 && time.Since(m.queued[0].since) > patience
-	if late || m.taken > held && !m.fits(more) || held == 0 && m.running >= m.atOnce {
-		return false
-	}
-	if held == 0 {
-		now := time.Now()
-		m.begin(m.tenants.Of(t.Name, t.Weight, now), now)
-	}
-	m.taken += more
-	return true
+	return m.taken.Used() + m.sorting
 }
 
 // queue returns the number of queries that wait for memory.
@@ -126,82 +121,155 @@ func (m *memory) queue() int {
 	return len(m.queued)
 }
 
-func (m *memory) begin(of *fairqueue.Account, now time.Time) {
-	m.running++
-	m.tenants.Begin(of, now)
+// open returns an empty reservation. The caller must close it.
+func (m *memory) open(t fairqueue.Tenant) *reservation {
+	return &reservation{t, m.taken.Open(t.Name, t.Client), m.running.Open(t.Name, nil)}
 }
 
-func (m *memory) end(of *fairqueue.Account, now time.Time) {
-	m.running--
-	m.tenants.End(of, now)
+// vacancy is the state of a memory by which reservations are judged.
+type vacancy struct {
+	taken, running     fairqueue.Level
+	limit, one, atOnce int64
 }
 
-// take waits for memory.
-func (m *memory) take(ctx context.Context, t fairqueue.Tenant, need int64) error {
+func (m *memory) vacancy() vacancy {
+	return vacancy{m.taken.Level(), m.running.Level(), m.limitLocked(), m.mostForOne(), m.atOnce}
+}
+
+// admits reports whether a reservation may grow.
+func (v vacancy) admits(r *reservation, more int64) bool {
+	if r.bytes.Held() == 0 && !v.running.Fits(r.running, 1, v.atOnce) {
+		return false
+	}
+	return v.taken.Fits(r.bytes, more, v.limit) || v.mayExceed(r.bytes, more)
+}
+
+// mayExceed reports whether a query may have more than is free. It must be the only one of its tenant, and the other
+// tenants must keep within the reserve. The largest of them need not, if the process has the memory for both.
+func (v vacancy) mayExceed(h *fairqueue.Hold, more int64) bool {
+	if h.OfTenant() > h.Held() {
+		return false
+	}
+	others := v.taken.Used - h.Held()
+	if v.taken.Used+more <= v.one {
+		others -= v.taken.Rival(h)
+	}
+	return others <= fairqueue.Reserve(v.limit)
+}
+
+// yields reports whether a reservation must leave the memory to a query that waits. Another tenant does so only
+// beyond the reserve, and only if the query does not wait for its own tenant.
+func (v vacancy) yields(r *reservation, more int64, to *place) bool {
+	if r.tenant.Name == to.tenant.Name {
+		return true
+	}
+	return to.bytes.OfTenant() == 0 && v.taken.Used-v.taken.Rival(r.bytes)+more > fairqueue.Reserve(v.limit)
+}
+
+// tryTake reserves more memory if it need not wait, and no query has waited for it for long.
+func (m *memory) tryTake(r *reservation, more int64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	v, now := m.vacancy(), time.Now()
+	late := func(p *place) bool { return now.Sub(p.since) > patience && v.yields(r, more, p) }
+	if !v.admits(r, more) || slices.ContainsFunc(m.queued, late) {
+		return false
+	}
+	m.grant(r, more, now)
+	return true
+}
+
+func (m *memory) grant(r *reservation, more int64, now time.Time) {
+	if r.bytes.Held() == 0 {
+		r.running.Add(1)
+		m.tenants.Begin(m.tenants.Of(r.tenant.Name, r.tenant.Weight, now), now)
+	}
+	r.bytes.Add(more)
+}
+
+// take waits for the memory of an empty reservation. After an error, it may have got it all the same.
+func (m *memory) take(ctx context.Context, r *reservation, need int64) error {
 	m.waiting.Inc()
 	defer m.waiting.Dec()
-	p := &place{need: need, since: time.Now(), ready: make(chan struct{})}
+	p := &place{reservation: r, need: need, since: time.Now(), ready: make(chan struct{})}
 	defer hasWaited(ctx, p.since)
 	m.mu.Lock()
-	p.of = m.tenants.Of(t.Name, t.Weight, p.since)
+	p.of = m.tenants.Of(r.tenant.Name, r.tenant.Weight, p.since)
 	p.of.Wait(1)
 	m.queued = append(m.queued, p)
 	m.admit()
 	m.mu.Unlock()
-	if waiting.On(ctx, p.ready) == nil {
+	if r.bytes.Await(ctx, p.ready, need, m.limit) == nil {
 		return nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.leave(p)
+	m.admit()
+	return endedIn(ctx, "the queue for memory")
+}
+
+// leave removes a place from the queue, if it is still there.
+func (m *memory) leave(p *place) {
 	if i := slices.Index(m.queued, p); i >= 0 {
 		m.queued = slices.Delete(m.queued, i, i+1)
 		p.of.Wait(-1)
-	} else { // admitted at the same moment
-		m.taken -= need
-		m.end(p.of, time.Now())
 	}
-	m.admit()
-	return endedIn(ctx, "the queue for memory")
 }
 
 // admit gives memory to waiting queries, as long as there is enough for the next one.
 func (m *memory) admit() {
 	for len(m.queued) > 0 {
 		now := time.Now()
-		next := m.next(now)
-		p := m.queued[next]
-		if m.running >= m.atOnce || m.taken > 0 && !m.fits(p.need) { // a query that needs more than the total runs alone
+		p := m.next(now)
+		if p == nil {
 			return
 		}
-		p.of.Wait(-1)
-		m.begin(p.of, now)
-		m.taken += p.need
-		m.queued = slices.Delete(m.queued, next, next+1)
+		m.grant(p.reservation, p.need, now)
+		m.leave(p)
 		close(p.ready)
 	}
 }
 
-// next returns the position of the waiting query that is next.
-func (m *memory) next(now time.Time) (next int) {
-	least := math.Inf(1)
-	for i, p := range m.queued {
-		if had := p.of.Had(now); had < least {
-			next, least = i, had
+// next returns the waiting query that may start now, or nil. Only the first one of each tenant may.
+func (m *memory) next(now time.Time) *place {
+	var firsts []*place
+	seen := make(map[*fairqueue.Account]bool)
+	for _, p := range m.queued {
+		if !seen[p.of] {
+			seen[p.of] = true
+			firsts = append(firsts, p)
 		}
 	}
-	return next
+	slices.SortStableFunc(firsts, func(a, b *place) int { return cmp.Compare(a.of.Had(now), b.of.Had(now)) })
+	v := m.vacancy()
+	for i, p := range firsts {
+		ahead := func(other *place) bool { return v.yields(p.reservation, p.need, other) }
+		if v.admits(p.reservation, p.need) && !slices.ContainsFunc(firsts[:i], ahead) {
+			return p
+		}
+	}
+	return nil
 }
 
-// give releases memory. evaluated reports that the evaluation of a tenant's query has ended.
-func (m *memory) give(t fairqueue.Tenant, bytes int64, evaluated bool) {
+// keep ends the evaluation of a query, and releases what it holds beyond some bytes.
+func (m *memory) keep(r *reservation, bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.taken -= bytes
-	if evaluated {
+	r.bytes.Add(min(bytes-r.bytes.Held(), 0))
+	if r.running.Held() > 0 {
 		now := time.Now()
-		m.end(m.tenants.Of(t.Name, t.Weight, now), now)
+		r.running.Add(-1)
+		m.tenants.End(m.tenants.Of(r.tenant.Name, r.tenant.Weight, now), now)
 	}
 	m.admit()
+}
+
+// close releases everything.
+func (m *memory) close(r *reservation) {
+	m.keep(r, 0)
+	r.bytes.Close()
+	r.running.Close()
 }
 
 // The memory of a series until its values are sent to the client: its labels, its
@@ -224,19 +292,30 @@ type share struct {
 	tenant string
 	limits *limits.Limits
 
-	mu      sync.Mutex
-	taken   int64 // used by this attempt
-	held    int64 // reserved
-	crowded bool
-	running bool  // counts in memory.running
-	need    int64 // the amount for which it waited last
-	series  int   // read or returned by this attempt
-	refused error // a limit of the tenant that the query exceeds
+	mu       sync.Mutex
+	client   *slowclient.Client // of the query's request, or nil
+	taken    int64              // used by this attempt
+	reserved *reservation       // nil until the query needs one
+	crowded  bool
+	need     int64 // the amount for which it waited last
+	series   int   // read or returned by this attempt
+	refused  error // a limit of the tenant that the query exceeds
 }
 
-// turn returns the tenant as the ledger knows it.
-func (s *share) turn() fairqueue.Tenant {
-	return fairqueue.Tenant{Name: s.tenant, Weight: s.limits.Weight}
+// heldLocked returns the reserved memory.
+func (s *share) heldLocked() int64 {
+	if s.reserved == nil {
+		return 0
+	}
+	return s.reserved.bytes.Held()
+}
+
+// reservationLocked returns the reservation, which it opens if there is none.
+func (s *share) reservationLocked() *reservation {
+	if s.reserved == nil {
+		s.reserved = s.of.open(fairqueue.Tenant{Name: s.tenant, Weight: s.limits.Weight, Client: s.client})
+	}
+	return s.reserved
 }
 
 // take reserves memory for a number of series, or returns errCrowded.
@@ -258,17 +337,15 @@ func (s *share) takeBytes(bytes int) error {
 	if s.crowded {
 		return errCrowded
 	}
-	missing := s.taken - unreserved - s.held
+	missing := s.taken - unreserved - s.heldLocked()
 	if missing <= 0 {
 		return nil
 	}
 	missing = max(missing, unreserved)
-	if s.taken > s.of.mostForOne() || !s.of.tryTake(s.turn(), missing, s.held) {
+	if s.taken > s.of.mostForOne() || !s.of.tryTake(s.reservationLocked(), missing) {
 		s.crowded = true
 		return errCrowded
 	}
-	s.running = s.running || s.held == 0
-	s.held += missing
 	return nil
 }
 
@@ -323,13 +400,25 @@ func (s *share) wait(ctx context.Context) error {
 		return quorate.Errorf(quorate.TooLarge, "the query needs at least %d MiB of memory, but the server may use only %d MiB for it, beside its series and caches: select fewer series or a longer step, or raise memory_bytes",
 			needed>>20, most>>20)
 	}
-	if err := s.of.take(ctx, s.turn(), need); err != nil {
+	if err := s.await(ctx, need); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.held, s.taken, s.series, s.crowded, s.running = need, 0, 0, false, true
+	s.taken, s.series, s.crowded = 0, 0, false
 	return nil
+}
+
+// await waits for the memory of a share that holds none.
+func (s *share) await(ctx context.Context, need int64) error {
+	s.mu.Lock()
+	r := s.reservationLocked()
+	s.mu.Unlock()
+	err := s.of.take(ctx, r, need)
+	if err != nil {
+		s.release()
+	}
+	return err
 }
 
 // again begins another attempt with the memory that is reserved.
@@ -342,8 +431,17 @@ func (s *share) again() {
 func (s *share) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.of.give(s.turn(), s.held, s.running)
-	s.held, s.running = 0, false
+	if s.reserved != nil {
+		s.of.close(s.reserved)
+		s.reserved = nil
+	}
+}
+
+// unreservedBytes returns what the query uses without a reservation.
+func (s *share) unreservedBytes() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int(min(s.taken, unreserved))
 }
 
 // evaluated records that the result is complete. The memory in use stays reserved until
@@ -351,9 +449,9 @@ func (s *share) release() {
 func (s *share) evaluated() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	surplus := s.held - min(s.held, max(s.taken-unreserved, 0))
-	s.of.give(s.turn(), surplus, s.running)
-	s.held, s.running = s.held-surplus, false
+	if s.reserved != nil {
+		s.of.keep(s.reserved, max(s.taken-unreserved, 0))
+	}
 }
 
 // mostLostViews is how many times a query begins again because a node has gone that held
@@ -364,6 +462,9 @@ const mostLostViews = 3
 // read from has gone or is damaged: another has the same samples. A failed attempt must have
 // closed what it had opened.
 func (s *share) repeat(ctx context.Context, attempt func(context.Context) error) error {
+	s.mu.Lock()
+	s.client = slowclient.Of(ctx)
+	s.mu.Unlock()
 	for lost := 0; ; {
 		err := queryctx.Attempt(ctx, attempt)
 		if refused := s.overLimit(); refused != nil {

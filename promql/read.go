@@ -22,7 +22,6 @@ const maxReadRequestBytes = 1 << 20
 
 // read returns the handler of remote read.
 func (a *API) read() http.HandlerFunc {
-	turns := make(chan struct{}, a.config.Read.Concurrency)
 	return func(w http.ResponseWriter, r *http.Request) {
 		var request querytext.ReadRequest
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxReadRequestBytes))
@@ -52,13 +51,12 @@ func (a *API) read() http.HandlerFunc {
 		if of, ok := requestOf(r.Context()); ok {
 			of.chunks = form
 		}
-		select {
-		case turns <- struct{}{}:
-			defer func() { <-turns }()
-		case <-r.Context().Done():
+		turn, err := a.reads.Take(r.Context(), claimOf(r.Context()))
+		if err != nil {
 			http.Error(w, "remote read: the request ended while it waited in the queue", http.StatusServiceUnavailable)
 			return
 		}
+		defer turn.End()
 		a.use.remoteRead(r.Context(), request)
 		switch kind, err := remote.NegotiateResponseType(request.AcceptedResponseTypes); {
 		case err != nil:

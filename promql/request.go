@@ -56,6 +56,8 @@ type request struct {
 	ended func() error
 	// response is where the codec sends a large result.
 	response http.ResponseWriter
+	// delivery is nil for an evaluation without a request.
+	delivery *delivery
 	// unanswered reports that the response was not encoded because the request had
 	// ended. Only the request's handler uses it.
 	unanswered bool

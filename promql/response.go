@@ -21,7 +21,9 @@ type response struct {
 	control *http.ResponseController
 	stall   time.Duration
 	code    int
-	begun   bool // WriteHeader was called
+	// beginning is called before the first bytes of the body, unless it is nil.
+	beginning func()
+	begun     bool // WriteHeader was called
 }
 
 // WriteHeader sends the status code, corrected if the storage failed. Upstream's handler calls it
@@ -61,6 +63,10 @@ func (w *response) disarm() { _ = w.control.SetWriteDeadline(time.Time{}) }
 
 // Write sends p piece by piece.
 func (w *response) Write(p []byte) (written int, err error) {
+	if w.beginning != nil {
+		w.beginning()
+		w.beginning = nil
+	}
 	defer w.disarm()
 	for {
 		piece := p[written:min(len(p), written+pieceBytes)]

@@ -31,30 +31,30 @@ type route struct {
 func (a *API) routes(theirs func(path string) http.HandlerFunc, registry features.Collector) []route {
 	timed := func(path string) http.HandlerFunc { return a.withTimes(theirs(path)) }
 	lists := func(next http.HandlerFunc) http.HandlerFunc {
-		return withOpenEnd(timetext.MayBeOpenEnd, withBareMatch(a.withLabelLists(next)))
+		return a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, withBareMatch(a.withLabelLists(next))))
 	}
 	routes := []route{
 		{"GET POST", "/query", a.withDefaultRollup(timed("/query"))},
 		{"GET POST", "/query_range", withOpenEnd(timetext.IsOpenEnd, timed("/query_range"))},
-		{"GET POST", "/query_exemplars", withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.use.withValuesCounted(timed("/query_exemplars"))))},
+		{"GET POST", "/query_exemplars", a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.use.withValuesCounted(timed("/query_exemplars")))))},
 		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
 		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
 		{"POST", "/read", a.read()},
 		{"GET POST", "/export", withOpenEnd(timetext.IsOpenEnd, a.serveExport(jsonLinesOf))},
 		{"GET POST", "/export/csv", withOpenEnd(timetext.IsOpenEnd, a.serveExport(csvRowsOf))},
 
-		{"GET POST", "/series", withOpenEnd(timetext.MayBeOpenEnd, a.serveSeries)},
+		{"GET POST", "/series", a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, a.serveSeries))},
 		{"GET POST", "/labels", lists(timed("/labels"))},
 		{"GET POST", "/label/{name}/values", withLabelName(lists(a.use.withValuesCounted(timed("/label/:name/values"))))}, // Grafana uses POST
 		{"GET POST", "/search/metric_names", withBoundedBatches(lists(a.described(timed("/search/metric_names"))))},
 		{"GET POST", "/search/label_names", withBoundedBatches(lists(timed("/search/label_names")))},
 		{"GET POST", "/search/label_values", withBoundedBatches(lists(timed("/search/label_values")))},
-		{"GET", "/metadata", a.serveMetadata},
+		{"GET", "/metadata", a.inListTurn(a.serveMetadata)},
 
-		{"GET POST", "/status/tsdb", withBareMatch(a.serveTSDBStatus)}, // a selector may be too long for an address
-		{"GET POST", "/status/metrics", a.serveMetrics},
-		{"GET POST", "/status/metric", a.serveMetric},
-		{"GET POST", "/status/metric_names_stats", seriesfilter.Reject(a.serveNameStats)},
+		{"GET POST", "/status/tsdb", a.inListTurn(withBareMatch(a.serveTSDBStatus))}, // a selector may be too long for an address
+		{"GET POST", "/status/metrics", a.inListTurn(a.serveMetrics)},
+		{"GET POST", "/status/metric", a.inListTurn(a.serveMetric)},
+		{"GET POST", "/status/metric_names_stats", a.inListTurn(seriesfilter.Reject(a.serveNameStats))},
 		{"GET", "/status/buildinfo", a.serveBuildInfo},
 		{"GET", "/status/active_queries", seriesfilter.Reject(a.serveActiveQueries(false))},
 		{"DELETE", "/status/active_queries/{id}", seriesfilter.Reject(a.serveCancelQuery(false))},
@@ -139,7 +139,7 @@ var compress = func() func(http.Handler) http.HandlerFunc {
 // newHandler returns the handler for all requests.
 func (a *API) newHandler(registry features.Collector) http.Handler {
 	theirs := a.upstreamHandlers(registry)
-	mux, federate := a.mount(a.routes(theirs, registry)), a.endpoint("federate", withTenant, a.serveFederate)
+	mux, federate := a.mount(a.routes(theirs, registry)), a.endpoint("federate", withTenant, a.inListTurn(a.serveFederate))
 	for _, path := range FederatePaths() {
 		mux.HandleFunc(path, federate)
 	}
@@ -211,6 +211,9 @@ func (a *API) endpoint(name string, of scope, serve http.HandlerFunc) http.Handl
 			a.refuse(answer, err)
 		} else {
 			answer.request, request.response = request, answer
+			request.delivery = &delivery{active: a.active, unsent: a.unsent}
+			defer request.delivery.end()
+			answer.beginning = func() { request.delivery.listIfSlow(ctx, request, name) }
 			serve(answer, r.WithContext(ctx))
 		}
 		aborted = false

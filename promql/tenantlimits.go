@@ -20,8 +20,8 @@ var unlimited = new(limits.Limits)
 
 // limitsOf returns the tenant of the context's request, and its limits.
 func limitsOf(ctx context.Context) (tenant string, l *limits.Limits) {
-	if r, ok := requestOf(ctx); ok && r.limits != nil {
-		return r.name, r.limits
+	if r, ok := requestOf(ctx); ok {
+		return r.name, cmp.Or(r.limits, unlimited)
 	}
 	return "", unlimited
 }

@@ -10,8 +10,10 @@ import (
 	upstream "github.com/prometheus/prometheus/promql"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 // A request holds its parsed texts while it waits for the memory of its series. If both came from one budget, requests
@@ -27,6 +29,9 @@ func textBudget(c EngineConfig) EngineConfig {
 	return c
 }
 
+// smallTextBytes is the memory of all texts together that are too small for a reservation.
+const smallTextBytes = 8 * unreserved
+
 // requestText is what one request or one evaluation of a rule parses, with the memory for that.
 type requestText struct {
 	size    querytext.Size
@@ -34,6 +39,8 @@ type requestText struct {
 	timeout time.Duration
 	// reserved means that the share must be released.
 	reserved bool
+	small    *fairqueue.Queue
+	turn     *fairqueue.Turn // in small, or nil
 }
 
 // newText returns an empty text. The caller must release it.
@@ -42,6 +49,7 @@ func (a *API) newText(tenant string) *requestText {
 		size:    querytext.Size{Limits: a.TextLimits()},
 		share:   share{of: a.texts, tenant: tenant, limits: unlimited},
 		timeout: a.config.Engine.Timeout,
+		small:   a.smallTexts,
 	}
 }
 
@@ -60,10 +68,33 @@ func (t *requestText) addRequest(parameters url.Values, header http.Header) {
 
 // reserve checks all that was added against the limits, and waits for its memory.
 func (t *requestText) reserve(ctx context.Context) error {
-	if err := t.size.Check(); err != nil || t.size.Bytes() <= unreserved {
+	if err := t.size.Check(); err != nil || t.size.Bytes() <= slightBytes {
 		return err
 	}
+	t.endTurn()
+	if t.size.Bytes() <= unreserved {
+		return t.takeTurn(ctx)
+	}
 	return t.run(ctx, func(take func(int) error) error { return take(t.size.Bytes()) })
+}
+
+// takeTurn waits until the text fits among the small ones.
+func (t *requestText) takeTurn(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	turn, err := t.small.Take(ctx, fairqueue.Tenant{Name: t.share.tenant, Slots: t.size.Bytes(), Client: slowclient.Of(ctx)})
+	if err != nil {
+		return explainWait(endedIn(ctx, "the queue for memory"))
+	}
+	t.turn = &turn
+	return nil
+}
+
+func (t *requestText) endTurn() {
+	if t.turn != nil {
+		t.turn.End()
+		t.turn = nil
+	}
 }
 
 // run runs the work of a querytext.Room. Its memory replaces what was reserved before.
@@ -83,6 +114,11 @@ func (t *requestText) run(ctx context.Context, work func(take func(bytes int) er
 			return t.share.takeBytes(bytes)
 		})
 	})
+	return explainWait(err)
+}
+
+// explainWait says what a text has waited for, if it has timed out.
+func explainWait(err error) error {
 	if _, timedOut := errors.AsType[upstream.ErrQueryTimeout](err); timedOut {
 		return quorate.Errorf(quorate.Unavailable, "other requests take the memory for parsing: %w", err)
 	}
@@ -90,6 +126,7 @@ func (t *requestText) run(ctx context.Context, work func(take func(bytes int) er
 }
 
 func (t *requestText) release() {
+	t.endTurn()
 	if t.reserved {
 		t.share.release()
 	}

@@ -85,7 +85,7 @@ func TestEveryWayInWaitsForTheMemoryOfItsText(t *testing.T) {
 	}
 	for name, send := range ways {
 		answered := make(chan int, 1)
-		require.NoError(t, s.api.Room(context.Background(), "other", func(take func(int) error) error {
+		require.NoError(t, s.api.Room(context.Background(), "anonymous", func(take func(int) error) error {
 			require.NoError(t, take(64<<20))
 			go func() {
 				code, _ := send()

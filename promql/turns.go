@@ -49,8 +49,9 @@ func (t *queryTurns) Insert(ctx context.Context, _ string) (int, error) {
 	if ctx.Value(withoutTurn{}) != nil {
 		return noTurn, nil
 	}
-	name, own := limitsOf(ctx)
-	tenant := fairqueue.Tenant{Name: name, Most: own.MaxQueries, Weight: own.Weight}
+	_, own := limitsOf(ctx)
+	tenant := claimOf(ctx)
+	tenant.Most = own.MaxQueries
 	turn, free := t.queue.Try(tenant)
 	if !free {
 		t.waiting.Inc()
@@ -60,6 +61,11 @@ func (t *queryTurns) Insert(ctx context.Context, _ string) (int, error) {
 		if turn, err = t.queue.Take(ctx, tenant); err != nil {
 			return 0, endedIn(ctx, "the queue of queries")
 		}
+	}
+	// With the turn, or else all that wait for one would have passed this point already.
+	if err := deliveryOf(ctx).awaitRoom(ctx); err != nil {
+		turn.End()
+		return 0, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

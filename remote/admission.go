@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"runtime"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -74,7 +73,6 @@ func newQueues() *queues {
 type admission struct {
 	handler *Handler
 	tenant  fairqueue.Tenant
-	holding *holding // nil if there is only one tenant
 	// continued means that earlier messages of the request are stored. To shed it would waste that work.
 	continued bool
 
@@ -88,8 +86,8 @@ type admission struct {
 	expiry *time.Timer
 }
 
-func (h *Handler) newAdmission(name string, options *limits.Limits, of *holding) admission {
-	a := admission{handler: h, tenant: fairqueue.Tenant{Name: name}, holding: of}
+func (h *Handler) newAdmission(name string, options *limits.Limits) admission {
+	a := admission{handler: h, tenant: fairqueue.Tenant{Name: name}}
 	if options != nil {
 		a.tenant.Weight = options.Weight
 	}
@@ -131,11 +129,7 @@ type demand struct {
 // demand returns the largest of the request's shares of the memory, of the number of requests, and of the processors.
 func (a *admission) demand() demand {
 	h, d := a.handler, demand{Tenant: a.tenant}
-	d.Most = queueSlots
-	if a.holding != nil { // a tenant whose writes hang must leave some slots to the others
-		d.Most = queueSlots / 4 * 3
-	}
-	share := func(need, limit int64) int { return int(min(need*queueSlots/a.class.running(limit), int64(d.Most))) }
+	share := func(need, limit int64) int { return int(min(need*queueSlots/a.class.running(limit), queueSlots)) }
 	ofMemory := share(a.cost, h.bytes.now())
 	ofRequests := share(1, int64(max(h.config.MaxConcurrent, defaultMaxConcurrent)))
 	work := min(max(a.cost, requestBytes), partBytes) // a large request is stored part by part
@@ -161,23 +155,19 @@ func (a *admission) waitingBudget() *budget {
 // queueIsShort reports whether so little waits that the request may hold so many bytes meanwhile, to save work.
 func (a *admission) queueIsShort(bytes int64) bool {
 	b := a.waitingBudget()
-	return b.used.Load()+bytes <= b.limit/4
+	return b.Used()+bytes <= b.limit/4
 }
 
 // wait waits until a request that try has not admitted may start. The request holds so many bytes meanwhile.
 // It is shed with an error of kind Unavailable if they do not fit, or if it has waited too long.
 func (a *admission) wait(ctx context.Context, bytes int64) error {
 	h := a.handler
-	var ofTenant *atomic.Int64
-	if a.holding != nil {
-		ofTenant = &a.holding.waiting[a.class]
-	}
-	place := lease{budget: a.waitingBudget(), tenant: ofTenant}
+	place := a.waitingBudget().open(a.tenant.Name, nil)
 	defer place.release()
 	timeout := maxQueueTime
 	if a.continued {
 		timeout = h.config.AppendTimeout
-		place.force(bytes + connectionBytes)
+		place.Add(bytes + connectionBytes)
 	} else if !place.take(bytes + connectionBytes) {
 		return a.shed(ctx, "too many of them wait")
 	}

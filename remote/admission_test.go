@@ -77,11 +77,11 @@ func (h *herd) finish(t *testing.T) map[int]int {
 		codes[(<-h.answers).Code]++
 	}
 	require.EqualValues(t, h.stalled.stored.Load(), codes[http.StatusNoContent], "a 204 means stored")
-	require.Zero(t, h.bytes.used.Load())
+	require.Zero(t, h.bytes.Used())
 	require.Zero(t, h.parsing.Taken())
 	for c := range classes {
 		require.Zero(t, h.queues.running[c].Taken())
-		require.Zero(t, h.queues.waiting[c].used.Load())
+		require.Zero(t, h.queues.waiting[c].Used())
 	}
 	return codes
 }
@@ -183,7 +183,7 @@ func TestRequestsThatHangLeaveTheProcessorsToOthers(t *testing.T) {
 func TestSmallRequestsCountAgainstTheProcessorsToo(t *testing.T) {
 	h := newHerd(t, Config{MaxInflightBytes: 1 << 30})
 	h.queues.processors = 1
-	a := h.newAdmission("acme", nil, nil)
+	a := h.newAdmission("acme", nil)
 	a.cost = 1
 	require.Equal(t, processorBytes/4/requestBytes, queueSlots/a.demand().Slots)
 }
@@ -235,7 +235,7 @@ func TestBacklogsWaitForFlushes(t *testing.T) {
 // BenchmarkShed measures what a request costs that finds the queue full. Compare BenchmarkHandlerV1.
 func BenchmarkShed(b *testing.B) {
 	h := newTestHandler(b, Config{Now: anHourLater, FlushesLag: func() bool { return true }}, countingAppender{})
-	others := lease{budget: &budget{usage: &h.queues.waiting[classBacklog]}}
+	others := (&budget{usage: &h.queues.waiting[classBacklog]}).open("", nil)
 	require.True(b, others.take(h.bytes.limit))
 	packed := snappy.Encode(nil, exampleBodyV1(benchSeries))
 	for b.Loop() {

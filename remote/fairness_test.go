@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -13,6 +14,8 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/base/slowclient"
+	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
@@ -69,23 +72,58 @@ func TestATenantCannotKeepTheOthersOut(t *testing.T) {
 	h := newTestHandler(t, Config{MaxConcurrent: 8, Tenancy: tenancy.Config{Enabled: true, Header: "X-Scope-OrgID"}}, a)
 	packed := snappy.Encode(nil, exampleBodyV1(1))
 	send := func(tenant string) int { return post(h, typeV1, packed, "X-Scope-OrgID", tenant).Code }
-	codes := make(chan int, 8)
+	codes := make(chan int, 10)
 	start := func(tenant string) {
 		go func() { codes <- send(tenant) }()
 		<-a.entered
 	}
-	for range 6 {
+	for range 8 {
 		start("storm")
 	}
-	require.Equal(t, http.StatusServiceUnavailable, send("storm"), "the last quarter is not for it")
+	require.Equal(t, http.StatusServiceUnavailable, send("storm"), "the reserve is not for it")
 	start("calm")
 	start("calm")
 	require.Equal(t, http.StatusServiceUnavailable, send("calm"), "nothing is left")
 	close(a.hold)
-	for range 8 {
+	for range 10 {
 		require.Equal(t, http.StatusNoContent, <-codes)
 	}
-	require.Empty(t, h.holdings.tenants)
+	require.Zero(t, h.requests.Used())
+}
+
+// stalledSender is the connection of a request whose body stops arriving.
+type stalledSender struct {
+	*httptest.ResponseRecorder
+	conn net.Conn
+}
+
+func (s stalledSender) SetReadDeadline(at time.Time) error { return s.conn.SetReadDeadline(at) }
+
+func TestASlowBodyCostsOnlyItsOwnTenant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 1 << 20
+		h := newTestHandler(t, Config{MaxInflightBytes: limit, Tenancy: tenancy.Config{Enabled: true, Header: "X-Scope-OrgID"}}, &recorder{})
+		theirs, ours := net.Pipe()
+		defer theirs.Close()
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", ours)
+		r.Header = http.Header{"Content-Type": {typeV1}, "Content-Encoding": {"snappy"}, "X-Scope-Orgid": {"slow"}}
+		slow := stalledSender{httptest.NewRecorder(), ours}
+		go slowclient.Serve(slow, r, h, func() {})
+		_, err := theirs.Write(make([]byte, 2*limit))
+		require.NoError(t, err)
+		require.NoError(t, waiting.For(t.Context(), 5*time.Second))
+
+		send := func(tenant string, series int) int {
+			return post(h, typeV1, snappy.Encode(nil, exampleBodyV1(series)), "X-Scope-OrgID", tenant).Code
+		}
+		require.Equal(t, http.StatusServiceUnavailable, send("slow", 1))
+		require.Equal(t, http.StatusNoContent, send("calm", 1))
+		require.Greater(t, h.InflightBytes(), int64(limit), "nobody has needed its memory")
+
+		require.Equal(t, http.StatusNoContent, send("calm", 10_000), "more than the reserve")
+		require.Equal(t, http.StatusServiceUnavailable, slow.Code, "its sender must repeat it")
+		require.Zero(t, h.InflightBytes())
+	})
 }
 
 // A tenant whose requests fill the queue does not delay the next one of another tenant.
@@ -99,15 +137,6 @@ func TestRequestsAreParsedInTurn(t *testing.T) {
 			taken[i], free = h.parsing.Try(fairqueue.Tenant{Name: "storm"})
 			require.True(t, free)
 		}
-		// A turn ends before its answer, so the first of the storm keeps its turn. No other can overtake then.
-		kept := make(chan fairqueue.Turn, 1)
-		go func() {
-			turn, err := h.parsing.Take(t.Context(), fairqueue.Tenant{Name: "storm"})
-			if kept <- turn; err != nil {
-				t.Error(err)
-			}
-		}()
-		synctest.Wait()
 		packed := snappy.Encode(nil, exampleBodyV1(1))
 		answered := make(chan string, 3)
 		for _, tenant := range []string{"storm", "storm", "calm"} {
@@ -117,12 +146,9 @@ func TestRequestsAreParsedInTurn(t *testing.T) {
 			}()
 			synctest.Wait()
 		}
-		require.Empty(t, answered)
-		taken[0].End()
-		synctest.Wait()
 		require.Len(t, answered, 1)
 		require.Equal(t, "calm", <-answered)
-		for _, turn := range append(taken[1:], <-kept) {
+		for _, turn := range taken {
 			turn.End()
 		}
 		synctest.Wait()

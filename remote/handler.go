@@ -59,7 +59,6 @@ type Handler struct {
 
 	bytes    budget // Config.MaxInflightBytes
 	requests budget // Config.MaxConcurrent
-	holdings *holdings
 	// parsing limits the requests that are decompressed and parsed at the same time. Each
 	// processor has enough of them, and the others wait by tenant.
 	parsing *fairqueue.Queue
@@ -88,7 +87,7 @@ func NewHandler(config Config, appender Appender, tenants Tenants) (*Handler, er
 		appender: appender, tenants: tenants,
 		hasher: newHasher(), ownLabels: new(ownLabels), servers: new(servers),
 		rates: config.Rates,
-		bytes: budget{usage: new(usage)}, requests: budget{usage: new(usage)}, holdings: new(holdings),
+		bytes: budget{usage: new(usage)}, requests: budget{usage: new(usage)},
 		parsing: fairqueue.NewQueue(2 * runtime.GOMAXPROCS(0)), queues: newQueues(),
 	}
 	h.configure(config)
@@ -115,7 +114,7 @@ func (h *Handler) WithConfig(config Config) (*Handler, error) {
 	next := &Handler{
 		appender: h.appender, tenants: h.tenants,
 		hasher: h.hasher, metadata: h.metadata, rates: h.rates, facts: h.facts, ownLabels: h.ownLabels, servers: h.servers,
-		bytes: budget{usage: h.bytes.usage}, requests: budget{usage: h.requests.usage}, holdings: h.holdings,
+		bytes: budget{usage: h.bytes.usage}, requests: budget{usage: h.requests.usage},
 		parsing: h.parsing, queues: h.queues, metrics: h.metrics,
 	}
 	next.configure(config)
@@ -137,7 +136,7 @@ func (h *Handler) configure(config Config) {
 }
 
 // InflightBytes returns the memory of all requests in progress.
-func (h *Handler) InflightBytes() int64 { return h.bytes.used.Load() }
+func (h *Handler) InflightBytes() int64 { return h.bytes.Used() }
 
 // ServeHTTP serves one remote write request. Mount it for every method, so that methods
 // other than POST get its 405.
@@ -204,36 +203,31 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 			return unread(samples, err)
 		}
 	}
-	held, slot := h.leaseFor(r.Context()), lease{budget: &h.requests}
-	var tenant *holding
-	if h.holdings.shared(name) {
-		tenant = h.holdings.enter(name)
-		defer h.holdings.leave(name)
-		held.tenant, slot.tenant = &tenant.bytes, &tenant.slots
-	}
-	admission := h.newAdmission(name, options, tenant)
+	held := h.leaseFor(ctx, name)
+	admission := h.newAdmission(name, options)
 	defer admission.end() // last, so that the next request finds the memory free
 	defer held.release()
 	buf := h.buffers.begin()
 	defer buf.release()
-	if err := h.receive(w, r, buf, &held); err != nil {
+	if err := h.receive(w, r, buf, held); err != nil {
 		if kindOf(err) != quorate.TooLarge { // a sender whose connection broke sends the request again
 			return outcome{version: v, err: err}
 		}
 		return unread(1, err)
 	}
-	parsing, err := h.admit(ctx, &admission, v, buf, &held)
+	parsing, err := h.admit(ctx, &admission, v, buf, held)
 	if err != nil {
 		return unread(1, err)
 	}
+	slot := h.requests.open(name, nil)
+	defer slot.release()
 	if !slot.takeWithin(1) {
 		parsing.End()
 		return outcome{version: v, err: h.errNoSlot()}
 	}
-	defer slot.release()
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
-	q.version, q.held, q.size, q.extra = v, &held, r.ContentLength, extra
+	q.version, q.held, q.size, q.extra = v, held, r.ContentLength, extra
 	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
@@ -309,11 +303,11 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request, buf *buffers, 
 // admit decompresses a request's body into buf.body, and waits until the request may be stored. It returns
 // the turn in which to parse it, and releases the charge for the compressed body.
 func (h *Handler) admit(ctx context.Context, a *admission, v version, buf *buffers, held *lease) (turn fairqueue.Turn, err error) {
-	packed := held.held.Load()
+	packed := held.Held()
 	if turn, err = h.decompress(ctx, a.tenant, buf, held); err != nil {
 		return turn, err
 	}
-	decoded := held.held.Load() - packed
+	decoded := held.Held() - packed
 	a.try(decoded, func(since int64) int64 { return peekNewest(v, buf.body.bytes, since) })
 	switch {
 	case a.admitted:

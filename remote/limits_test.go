@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -164,7 +163,7 @@ func TestAHundredBombsTakeNoMemory(t *testing.T) {
 		wg.Wait()
 	})
 	require.Less(t, grown, uint64(32<<20), "bytes allocated for 100 bombs")
-	require.Zero(t, h.bytes.used.Load())
+	require.Zero(t, h.bytes.Used())
 }
 
 // holdingAppender knows every series, and holds each request until hold is closed.
@@ -186,7 +185,7 @@ func TestBytesInFlightAreBounded(t *testing.T) {
 	for i := range int64(2) {
 		go func() { codes <- post(h, typeV1, packed).Code }()
 		<-a.entered
-		require.Equal(t, (i+1)*needs, h.bytes.used.Load(), "what is held while storing")
+		require.Equal(t, (i+1)*needs, h.bytes.Used(), "what is held while storing")
 	}
 	w := post(h, typeV1, packed)
 	require.Equal(t, http.StatusServiceUnavailable, w.Code, "one request goes beyond the limit, not two")
@@ -194,7 +193,7 @@ func TestBytesInFlightAreBounded(t *testing.T) {
 	close(a.hold)
 	require.Equal(t, http.StatusNoContent, <-codes)
 	require.Equal(t, http.StatusNoContent, <-codes)
-	require.Zero(t, h.bytes.used.Load())
+	require.Zero(t, h.bytes.Used())
 	require.Nil(t, h.bytes.beyond.Load())
 	require.Equal(t, http.StatusNoContent, post(h, typeV1, packed).Code, "room again")
 }
@@ -207,20 +206,19 @@ func TestARequestWithinTheLimitsOnItsSizeIsTakenWhateverItNeeds(t *testing.T) {
 
 func TestSpareMemoryRaisesTheLimit(t *testing.T) {
 	spare := int64(10)
-	b := &budget{limit: 100, spare: func() int64 { return spare }, usage: new(usage)}
-	require.True(t, b.take(110))
-	require.False(t, b.take(1))
-	b.give(20)
+	l := (&budget{limit: 100, spare: func() int64 { return spare }, usage: new(usage)}).open("", nil)
+	require.True(t, l.takeWithin(110))
+	require.False(t, l.takeWithin(1))
+	l.give(20)
 	spare = 0
-	require.False(t, b.take(11), "it was lent, and is wanted back")
-	require.True(t, b.take(10))
-	b.give(100)
+	require.False(t, l.takeWithin(11), "it was lent, and is wanted back")
+	require.True(t, l.takeWithin(10))
+	l.give(100)
 	spare = -50
-	require.False(t, b.take(51), "a part is lent to queries")
+	require.False(t, l.takeWithin(51), "a part is lent to queries")
 	spare = 900
-	alone := lease{budget: b, tenant: new(atomic.Int64)}
-	require.True(t, alone.takeWithin(700), "a single tenant may have three quarters")
-	require.False(t, alone.takeWithin(100))
+	require.True(t, l.takeWithin(1000), "a single tenant may have everything")
+	require.False(t, l.takeWithin(1))
 }
 
 func TestLabelsThatTheAppenderAsksForArePaid(t *testing.T) {
@@ -230,7 +228,7 @@ func TestLabelsThatTheAppenderAsksForArePaid(t *testing.T) {
 	require.NoError(t, err)
 	room, other := &budget{limit: labelCopies * int64(len(labels)), usage: new(usage)}, &lease{}
 	room.beyond.Store(other)
-	q.held = &lease{budget: room}
+	q.held = room.open("", nil)
 	_, err = q.CanonicalLabels([]byte("x"), 0)
 	require.NoError(t, err)
 	_, err = q.CanonicalLabels(nil, 0)
@@ -297,7 +295,7 @@ func TestASlowBodyIsCut(t *testing.T) {
 	defer resp.Body.Close()
 	require.Equal(t, http.StatusServiceUnavailable, resp.StatusCode)
 	server.Client().CloseIdleConnections()
-	testwait.For(t, "the budget to be given back", func() bool { return h.bytes.used.Load() == 0 })
+	testwait.For(t, "the budget to be given back", func() bool { return h.bytes.Used() == 0 })
 }
 
 // The network compares a deadline with the system's clock. With "100-continue", the body is

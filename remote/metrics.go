@@ -60,8 +60,8 @@ func newMetrics(r prometheus.Registerer, bytes, requests *budget, queues *queues
 	m.refusedExemplars = refused.WithLabelValues("not_storable_exemplar")
 	size := set.CounterVec("quorate_remote_write_received_bytes_total", "Bytes of remote write bodies, as sent and as decompressed.", "form")
 	m.wireBytes, m.decodedBytes = size.WithLabelValues("sent"), size.WithLabelValues("decompressed")
-	set.GaugeFunc("quorate_remote_write_inflight_bytes", "Memory charged to remote write requests in progress.", func() float64 { return float64(bytes.used.Load()) })
-	set.GaugeFunc("quorate_remote_write_inflight_requests", "Remote write requests being parsed and stored.", func() float64 { return float64(requests.used.Load()) })
+	set.GaugeFunc("quorate_remote_write_inflight_bytes", "Memory charged to remote write requests in progress.", func() float64 { return float64(bytes.Used()) })
+	set.GaugeFunc("quorate_remote_write_inflight_requests", "Remote write requests being parsed and stored.", func() float64 { return float64(requests.Used()) })
 	set.GaugeFunc("quorate_remote_write_waiting_requests", "Write requests that wait for others to be stored.", func() float64 {
 		return float64(queues.running[classBacklog].Waiting() + queues.running[classCurrent].Waiting())
 	})

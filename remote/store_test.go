@@ -125,12 +125,12 @@ func TestRowsOfManyPartsArePaidOnce(t *testing.T) {
 	body, err := request.Marshal()
 	require.NoError(t, err)
 	q := testRequest(newHasher())
-	q.held = &lease{budget: &budget{limit: 1 << 30, usage: new(usage)}}
+	q.held = (&budget{limit: 1 << 30, usage: new(usage)}).open("", nil)
 	for range 2 { // first to check it, then to store it
 		q.reset(version1, body, 1<<20)
 		for !q.parsed() {
 			require.NoError(t, q.parse())
 		}
 	}
-	require.EqualValues(t, rowBytes*(extra+1)+batchRowBytes*partRows, q.held.held.Load(), "of a series and its rows")
+	require.EqualValues(t, rowBytes*(extra+1)+batchRowBytes*partRows, q.held.Held(), "of a series and its rows")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/transfer/writepath"
@@ -22,10 +23,7 @@ type sending struct {
 	from    writepath.Sender
 	// whole is the memory of the sender's buffers. If it is the lease that may exceed the
 	// limit, the messages may, too.
-	whole lease
-	// holding is that of the tenant with the name holder, or nil if there is only one tenant.
-	holding *holding
-	holder  string
+	whole *lease
 
 	// account names the tenant's rates that have admitted the request, and admitted is when. bytes counts the
 	// messages since then.
@@ -51,12 +49,7 @@ func (h *Handler) begin(ctx context.Context, from writepath.Sender) (*sending, e
 	if err != nil {
 		return nil, err
 	}
-	s := &sending{handler: h, from: from, whole: lease{budget: &h.bytes}, holder: name}
-	if h.holdings.shared(name) {
-		s.holding = h.holdings.enter(name)
-		s.whole.tenant = &s.holding.bytes
-	}
-	return s, nil
+	return &sending{handler: h, from: from, whole: h.bytes.open(name, slowclient.Of(ctx))}, nil
 }
 
 // Reserve implements writepath.Request.
@@ -97,11 +90,9 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	if ofServer { // a rule's result has the labels of stored series, so it is nobody's copy
 		options = withoutPairs(options)
 	}
-	held, slot := lease{budget: &h.bytes, tenant: s.whole.tenant, whole: &s.whole}, lease{budget: &h.requests}
-	if s.holding != nil {
-		slot.tenant = &s.holding.slots
-	}
-	admission := h.newAdmission(name, options, s.holding)
+	held := h.bytes.open(name, nil)
+	held.whole = s.whole
+	admission := h.newAdmission(name, options)
 	defer admission.end()
 	defer held.release()
 	if !held.take(min(int64(len(m.Body)), partBytes)) { // for the columns of one part
@@ -109,7 +100,7 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	}
 	q := h.parsed.Get().(*request)
 	defer h.putRequest(q)
-	q.version, q.held, q.size, q.Backfill, q.starts, q.marks = v, &held, -1, s.from.Backfill, m.Starts, m.Starts
+	q.version, q.held, q.size, q.Backfill, q.starts, q.marks = v, held, -1, s.from.Backfill, m.Starts, m.Starts
 	q.admitted, q.imported, q.ofServer = s.account, s.from.Import, ofServer
 	q.Import = wire.NoImport
 	if s.from.Stream {
@@ -128,10 +119,11 @@ func (s *sending) store(ctx context.Context, m writepath.Message, now time.Time)
 	if err := s.admit(ctx, &admission, q); err != nil {
 		return outcome{version: v, err: err}, nil
 	}
+	slot := h.requests.open(name, nil)
+	defer slot.release()
 	if !slot.takeWithin(1) {
 		return outcome{version: v, err: h.errNoSlot()}, nil
 	}
-	defer slot.release()
 	o = h.conclude(ctx, name, q)
 	if q.admitted != s.account {
 		s.account, s.admitted = q.admitted, now
@@ -145,7 +137,7 @@ func (s *sending) admit(ctx context.Context, a *admission, q *request) error {
 	if q.ofServer {
 		return nil
 	}
-	bytes := q.held.held.Load() + s.whole.held.Load()
+	bytes := q.held.Held() + s.whole.Held()
 	a.continued, s.begun = s.begun, true
 	a.try(bytes, func(int64) int64 { return max(q.Newest, q.newest()) })
 	if a.admitted {
@@ -160,12 +152,7 @@ func (s *sending) Reject(ctx context.Context, tally ledger.Tally) {
 }
 
 // Close implements writepath.Request.
-func (s *sending) Close() {
-	s.whole.release()
-	if s.holding != nil {
-		s.handler.holdings.leave(s.holder)
-	}
-}
+func (s *sending) Close() { s.whole.release() }
 
 // explicit gives an error the kind and the Retry-After that a response would have.
 func (h *Handler) explicit(err error) error {
@@ -226,11 +213,12 @@ func (h *Handler) Reserve(r *http.Request) (ctx context.Context, take func(bytes
 	if err != nil {
 		return r.Context(), func(int64) error { return err }, func() {}
 	}
-	return context.WithValue(r.Context(), wholeLease{}, &s.whole), s.Reserve, s.Close
+	return context.WithValue(r.Context(), wholeLease{}, s.whole), s.Reserve, s.Close
 }
 
 // leaseFor returns the lease of a request, which may be a part of another one.
-func (h *Handler) leaseFor(ctx context.Context) lease {
-	whole, _ := ctx.Value(wholeLease{}).(*lease)
-	return lease{budget: &h.bytes, whole: whole}
+func (h *Handler) leaseFor(ctx context.Context, tenant string) *lease {
+	l := h.bytes.open(tenant, slowclient.Of(ctx))
+	l.whole, _ = ctx.Value(wholeLease{}).(*lease)
+	return l
 }

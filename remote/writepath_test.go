@@ -57,7 +57,6 @@ func TestRejectedSeriesAreListedAndTheOthersStored(t *testing.T) {
 	require.Equal(t, writepath.Result{Floats: 4997, Rejected: []int{2100, 4500, 4999}, Named: 2100}, result)
 	require.Len(t, a.rows, 4997)
 	require.Zero(t, h.InflightBytes())
-	require.Empty(t, h.holdings.tenants)
 }
 
 // valueKeeper is an Appender that keeps the floats and the sums of integer histograms.

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/access"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/transfer/follow"
 	"github.com/quorate/quorate/internal/transfer/intake"
 	"github.com/quorate/quorate/promql"
@@ -56,6 +57,7 @@ type routeTable struct {
 	status    *status
 	listeners *listeners
 	vitals    *vitals.Recorder
+	requests  fairqueue.Usage // in progress on the listener for clients
 
 	handlers  *liveHandlers
 	operation *admin.API
@@ -116,8 +118,8 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	for _, path := range promql.FederatePaths() {
 		routes = append(routes, route{pattern: path, need: access.Read, handler: answers, confinable: true})
 	}
-	routes = append(routes, unfiltered(t.rules.ruleRoutes(t.signed))...)
-	routes = append(routes, t.followRoutes()...)
+	routes = append(routes, t.listed("rules", unfiltered(t.rules.ruleRoutes(t.signed)))...)
+	routes = append(routes, t.listed("follow", t.followRoutes())...)
 	routes = append(routes, unfiltered(t.watchRoutes())...)
 	if !t.settings.HTTP.EnableAdminAPI {
 		for _, prefix := range promql.Prefixes() { // which says so to everybody who is known
@@ -130,6 +132,16 @@ func (t *routeTable) publicRoutes(writes *remote.Handler) []route {
 	for _, r := range t.adminRoutes() {
 		r.handler = httpserver.SameOrigin(r.handler)
 		routes = append(routes, r)
+	}
+	return routes
+}
+
+// listed makes the reads of routes show among the queries while their clients are slow.
+func (t *routeTable) listed(endpoint string, routes []route) []route {
+	for i, r := range routes {
+		if r.need == access.Read {
+			routes[i].handler = t.handlers.Load().queries.Listed(endpoint, r.handler)
+		}
 	}
 	return routes
 }
@@ -217,6 +229,7 @@ func refuseWrite(w http.ResponseWriter, _ *http.Request, err error) {
 // publicHandler serves the endpoints for clients to those who may use them.
 func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 	mux := http.NewServeMux()
+	shares := requestShares{room: t.listeners.public.Room, usage: &t.requests}
 	for _, r := range t.publicRoutes(writes) {
 		if r.refuse == nil {
 			r.refuse = func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }
@@ -225,7 +238,7 @@ func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 		if r.confinable {
 			guard = t.listeners.access.GuardConfinable
 		}
-		handler := guard(r.need, r.refuse, r.handler)
+		handler := guard(r.need, r.refuse, shares.shared(tenancyOf(t.settings), r))
 		if r.protocol != "" {
 			handler = t.listeners.writes.counted(r.protocol, handler)
 		}

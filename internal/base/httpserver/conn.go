@@ -91,6 +91,18 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
+// reset closes the connection with an error for the client, and drops what is not sent yet. c may be nil.
+func (c *conn) reset() {
+	if c == nil {
+		return
+	}
+	// Both calls fail only if it is closed already.
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
+	_ = c.Close()
+}
+
 // evict closes an idle connection to make room for a new one.
 func (c *conn) evict() {
 	c.owner.metrics.closed.Inc()

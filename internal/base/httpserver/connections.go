@@ -179,6 +179,14 @@ func (c *Connections) remove(gone *conn) {
 	c.removeLocked(gone)
 }
 
+// Room returns the number of connections for which the server's process has room.
+func (s *Server) Room() int {
+	c := s.config.Connections
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.room
+}
+
 // scarce reports whether more than three quarters of the room is used.
 func (c *Connections) scarce() bool {
 	c.mu.Lock()

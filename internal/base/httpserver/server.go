@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/slowclient"
 )
 
 // Timeouts for clients. Responses have no timeout of their own, because queries have
@@ -136,6 +137,12 @@ func newServer(socket net.Listener, config Config, file *webFile) *Server {
 
 type connKey struct{}
 
+// connOfRequest returns the connection of a request, or nil if it is none of Connections.
+func connOfRequest(r *http.Request) *conn {
+	c, _ := r.Context().Value(connKey{}).(*conn)
+	return c
+}
+
 // Address returns the host:port that the server listens on.
 func (s *Server) Address() string { return s.socket.Addr().String() }
 
@@ -202,7 +209,7 @@ func (s *Server) outermost() http.Handler {
 func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 	r = cleaned(r)
 	probe, surplus := isProbe(r), false
-	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c != nil {
+	if c := connOfRequest(r); c != nil {
 		surplus = c.surplus
 		if surplus || c.idled.Load() > int64(staleAfter) && c.owner.scarce() {
 			// Closing it now avoids closing it at the moment when the client reuses
@@ -255,7 +262,7 @@ func (s *Server) hostsSetting() string {
 // is refused; only known senders get the reason.
 func (s *Server) serveStarted(w http.ResponseWriter, r *http.Request) {
 	if handler := s.awaitHandler(r); handler != nil {
-		(*handler).ServeHTTP(w, r)
+		slowclient.Serve(w, r, *handler, connOfRequest(r).reset)
 		return
 	}
 	why := "it starts"

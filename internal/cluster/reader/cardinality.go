@@ -45,10 +45,11 @@ func (r *Reader) stats(ctx context.Context, of reading, label string, limit int)
 		values.Add(s.IndexPostingStats.CardinalityLabelStats)
 	}
 	if sum.NumSeries > fewListed {
-		if err := r.lists.wait(ctx); err != nil {
+		turn, err := r.lists.take(ctx, of.tenant)
+		if err != nil {
 			return nil, nil, err
 		}
-		defer r.lists.end()
+		defer turn.End()
 	}
 	if err := pinned.countValues(ctx, of.tenant, values); err != nil {
 		return nil, nil, err

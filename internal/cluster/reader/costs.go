@@ -50,10 +50,11 @@ func (r Reads) Costs(ctx context.Context, tenant quorate.TenantID, anyOf [][]*la
 
 // CostsOf is Costs for any stored series. It caches sealed periods, so a call after a timeout has less to do.
 func (r Reads) CostsOf(ctx context.Context, tenant quorate.TenantID, q CostQuestion) (total cardinality.Costs, _ annotations.Annotations, _ error) {
-	if err := r.reader.costCounts.wait(ctx); err != nil {
+	turn, err := r.reader.costCounts.take(ctx, tenant)
+	if err != nil {
 		return total, nil, err
 	}
-	defer r.reader.costCounts.end()
+	defer turn.End()
 	c := &costCount{reader: r.reader, of: r.by(tenant), question: q, now: r.reader.now().UnixMilli()}
 	groups, err := c.groups(ctx)
 	if err != nil {

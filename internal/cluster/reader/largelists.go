@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 const (
@@ -19,36 +22,34 @@ const (
 
 // largeLists has the turns of large lists.
 type largeLists struct {
-	turns chan struct{}
+	turns *fairqueue.Queue
 	bytes int64 // that each may take; 0 means no limit
 }
 
 func newLargeLists(bytes int64) largeLists {
-	return largeLists{turns: make(chan struct{}, largeListsAtOnce), bytes: bytes}
+	return largeLists{turns: fairqueue.NewQueue(largeListsAtOnce), bytes: bytes}
 }
 
-// wait waits for a turn, which lasts until end.
-func (l largeLists) wait(ctx context.Context) error {
-	select {
-	case l.turns <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
+// take waits for a turn, which the caller must end.
+func (l largeLists) take(ctx context.Context, tenant quorate.TenantID) (fairqueue.Turn, error) {
+	turn, err := l.turns.Take(ctx, fairqueue.Tenant{Name: fairqueue.NameOf(tenant), Client: slowclient.Of(ctx)})
+	if err != nil {
+		return turn, context.Cause(ctx)
 	}
+	return turn, nil
 }
-
-func (l largeLists) end() { <-l.turns }
 
 // errManyListed means that a list cannot remember more series.
 var errManyListed = errors.New("too many series to remember")
 
 // onceEach passes on each series once. repeating sends the series fast, but some several times.
 // If there are too many to remember, it is ended, and distinct sends all again, each once.
-func (l largeLists) onceEach(ctx context.Context, send func(*listing.Page) error, repeating, distinct func(func(*listing.Page) error) error) error {
+func (l largeLists) onceEach(ctx context.Context, tenant quorate.TenantID, send func(*listing.Page) error, repeating, distinct func(func(*listing.Page) error) error) error {
 	known, listed, large := listing.NewOnce(), int64(0), false
+	var turn fairqueue.Turn
 	defer func() {
 		if large {
-			l.end()
+			turn.End()
 		}
 	}()
 	sendNew := func(page *listing.Page) error {
@@ -58,12 +59,12 @@ func (l largeLists) onceEach(ctx context.Context, send func(*listing.Page) error
 		listed += int64(len(page.Ends))
 		return send(page)
 	}
-	err := repeating(func(page *listing.Page) error {
+	err := repeating(func(page *listing.Page) (err error) {
 		if l.bytes > 0 && listed*onceBytes > l.bytes {
 			return errManyListed
 		}
 		if listed > fewListed && !large {
-			if err := l.wait(ctx); err != nil {
+			if turn, err = l.take(ctx, tenant); err != nil {
 				return err
 			}
 			large = true

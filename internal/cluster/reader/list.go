@@ -20,7 +20,7 @@ func (q *querier) List(ctx context.Context, hints *storage.SelectHints, selector
 	if len(selectors) <= 1 && !q.pinned.severalBuckets() {
 		return q.pinned.warnings, shardByShard(send)
 	}
-	return q.pinned.warnings, q.reader.lists.onceEach(ctx, send, shardByShard, func(send func(*listing.Page) error) error {
+	return q.pinned.warnings, q.reader.lists.onceEach(ctx, q.tenant, send, shardByShard, func(send func(*listing.Page) error) error {
 		sets := make([]storage.SeriesSet, len(selectors))
 		for i, matchers := range selectors {
 			sets[i] = q.Select(ctx, true, hints, slices.Clone(matchers)...)

@@ -140,7 +140,7 @@ func (q *listQuerier) List(ctx context.Context, hints *storage.SelectHints, sele
 	for _, p := range missing {
 		warnings.Merge(p.querier.pinned.warnings)
 	}
-	return warnings.Merge(q.rest.pinned.warnings), q.rest.reader.lists.onceEach(ctx, send, func(send func(*listing.Page) error) error {
+	return warnings.Merge(q.rest.pinned.warnings), q.rest.reader.lists.onceEach(ctx, q.of.tenant, send, func(send func(*listing.Page) error) error {
 		if err := listing.SendTexts(known, send); err != nil {
 			return err
 		}

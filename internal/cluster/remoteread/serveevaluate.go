@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 // handleEvaluate evaluates plans over views that another node has pinned here. It
@@ -30,7 +31,7 @@ func (s *Server) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 	evaluations := m.GetEvaluations()
 	rooms, releases := make([]kernel.Room, len(evaluations)), make([]func(), len(evaluations))
 	for i := range rooms {
-		rooms[i], releases[i] = s.servedRoom(int(m.GetMaxValues()))
+		rooms[i], releases[i] = s.servedRoom(quorate.TenantID(m.GetTenant()), int(m.GetMaxValues()))
 		defer releases[i]()
 	}
 	s.prefetchServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations)
@@ -70,21 +71,22 @@ type servedResult struct {
 // servedRoom returns the room of one result for another node. All of these together have what one
 // query accepts.
 // Beyond that, the asking node reads the samples, within its own memory for queries.
-func (s *Server) servedRoom(maxValues int) (_ kernel.Room, release func()) {
+func (s *Server) servedRoom(tenant quorate.TenantID, maxValues int) (_ kernel.Room, release func()) {
 	var mu sync.Mutex
-	taken, released := int64(0), false
+	taken, released := s.servedBytes.Open(fairqueue.NameOf(tenant), nil), false
 	take := func(more int) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if released { // an evaluation that has run ahead
 			return context.Canceled
 		}
-		bytes := int64(more)
-		if most := s.maxBytes(); s.servedBytes.Add(bytes) > most && bytes > 0 {
-			s.servedBytes.Add(-bytes)
+		if more <= 0 {
+			taken.Add(int64(more))
+			return nil
+		}
+		if most := s.maxBytes(); !taken.Take(int64(more), most) {
 			return fmt.Errorf("results of more than %d bytes: %w", most, kernel.OtherNode)
 		}
-		taken += bytes
 		return nil
 	}
 	states := 0
@@ -99,8 +101,10 @@ func (s *Server) servedRoom(maxValues int) (_ kernel.Room, release func()) {
 	return kernel.Room{MaxValues: maxValues, Take: take, TakeStates: takeStates}, func() {
 		mu.Lock()
 		defer mu.Unlock()
-		s.servedBytes.Add(-taken)
-		taken, released = 0, true
+		if !released {
+			taken.Close()
+		}
+		released = true
 	}
 }
 

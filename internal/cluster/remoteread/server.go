@@ -2,7 +2,6 @@ package remoteread
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/nodeproto"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -41,7 +41,7 @@ type Server struct {
 	maxBytes    func() int64
 	sendsDeltas func() bool
 	served      *servedViews
-	servedBytes atomic.Int64 // of the results that are being computed
+	servedBytes fairqueue.Usage // of the results that are being computed
 }
 
 // NewServer returns a Server. The caller closes it.

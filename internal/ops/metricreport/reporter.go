@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/query/metricuse"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 const (
@@ -51,11 +52,11 @@ type Config struct {
 // Reporter makes reports. It is safe for concurrent use.
 type Reporter struct {
 	config Config
-	joins  chan struct{}
+	joins  *fairqueue.Queue
 }
 
 // New returns a Reporter.
-func New(c Config) *Reporter { return &Reporter{c, make(chan struct{}, maxJoins)} }
+func New(c Config) *Reporter { return &Reporter{c, fairqueue.NewQueue(maxJoins)} }
 
 // Scope is a tenant, and what the sender may know about it.
 type Scope struct {
@@ -156,12 +157,11 @@ type match struct {
 
 // join calls visit with all uses of a tenant that stores some metrics.
 func (r *report) join(ctx context.Context, s Scope, names []string, visit func(match)) error {
-	select {
-	case r.joins <- struct{}{}:
-		defer func() { <-r.joins }()
-	case <-ctx.Done():
-		return ctx.Err()
+	turn, err := r.joins.Take(ctx, fairqueue.Tenant{Name: s.Name})
+	if err != nil {
+		return err
 	}
+	defer turn.End()
 	counted, err := r.sum.Tenant(s.ID)
 	if err != nil {
 		return err

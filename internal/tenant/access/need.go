@@ -49,5 +49,8 @@ var rules = map[Need]rule{
 	Watch:        {scopes: metasvc.ScopeRead | metasvc.ScopeAdmin},
 }
 
+// NamesTenant reports whether a request with the need speaks for tenants, which its sender may name.
+func (n Need) NamesTenant() bool { return rules[n].tenant }
+
 // administers reports whether requests with the need are those of operators.
 func (n Need) administers() bool { return n == AdminTenant || n == Delete || n == AdminCluster }

@@ -61,8 +61,10 @@ func TestTheTenantThatHadTheLeastIsNext(t *testing.T) {
 			q.ask(t.Context(), a)
 			turns = append(turns, q.expect("a"))
 		}
+		q.ask(t.Context(), Tenant{Name: "d"})
+		reserve := q.expect("d")
 		if _, ok := q.Try(c); ok {
-			t.Error("a fourth turn of three was free")
+			t.Error("a turn beyond the reserve was free")
 		}
 		q.ask(t.Context(), a)
 		leaving, leave := context.WithCancel(t.Context())
@@ -73,6 +75,8 @@ func TestTheTenantThatHadTheLeastIsNext(t *testing.T) {
 		leave()
 		q.expect("c gave up")
 		turns[0].End()
+		q.expect("nobody")
+		reserve.End()
 		first := q.expect("b")
 		turns[1].End()
 		last := q.expect("a") // b has as many as it may
@@ -106,13 +110,13 @@ func TestTurnsAreSharedByTimeAndWeight(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				q := NewQueue(2)
-				ctx, stop := context.WithTimeout(t.Context(), time.Hour)
+				q := NewQueue(8)
+				ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
 				defer stop()
 				var had [2]atomic.Int64 // ns
 				for i, tenant := range []Tenant{{Name: "first", Weight: tc.heavy}, {Name: "second"}} {
 					took := []time.Duration{tc.took, tc.tookThat}[i]
-					for range 4 {
+					for range 16 {
 						go func() {
 							for {
 								turn, err := q.Take(ctx, tenant)
@@ -140,8 +144,9 @@ func TestTurnsAreSharedByTimeAndWeight(t *testing.T) {
 // it waits when its turn ends.
 func TestASenderThatReturnsDoesNotPassOneThatWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := ask(t, 1)
+		q := ask(t, 3)
 		backlog, returning := Tenant{Name: "backlog"}, Tenant{Name: "returning"}
+		others := []Turn{q.Force(Tenant{Name: "a"}), q.Force(Tenant{Name: "b"})} // so that nobody is large enough for a reserve
 		q.ask(t.Context(), returning)
 		turn := q.expect("returning")
 		for range 20 {
@@ -163,8 +168,8 @@ func TestASenderThatReturnsDoesNotPassOneThatWaits(t *testing.T) {
 		if got < 15 {
 			t.Errorf("the tenant with a backlog got %d of 40 turns", got)
 		}
-		for ; q.Taken() > 0; turn = (<-q.given).turn {
-			if turn.End(); q.Taken() == 0 {
+		for ; ; turn = (<-q.given).turn {
+			if turn.End(); q.Taken() == len(others) {
 				break
 			}
 		}
@@ -208,10 +213,10 @@ func TestARequestMayTakeSeveralSlots(t *testing.T) {
 		small := a.expect("small")
 		a.ask(t.Context(), Tenant{Name: "large", Slots: 10})
 		large := a.expect("large")
-		a.ask(t.Context(), Tenant{Name: "next"})
+		a.ask(t.Context(), Tenant{Name: "large"})
 		small.End()
 		a.expect("nobody")
 		large.End()
-		a.expect("next")
+		a.expect("large")
 	})
 }

@@ -10,14 +10,15 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/query/querytext"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/tenancy"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 	"github.com/quorate/quorate/internal/wire"
@@ -56,22 +57,28 @@ type Handler struct {
 	Count  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
 	Logger *slog.Logger
 
-	streams atomic.Int64
+	streams fairqueue.Usage
 }
 
 // ServeHTTP answers until the client or the server ends the stream.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	defer h.streams.Add(-1)
-	if h.streams.Add(1) > maxStreams {
-		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", maxStreams))
-		return
-	}
-	filter, err := h.filterOf(r)
+	tenant, err := h.Tenancy.FromRequest(r)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
 	}
-	c, from, err := h.parse(r)
+	place := h.streams.Open(tenant, slowclient.Of(r.Context()))
+	defer place.Close()
+	if !place.TakeOrReclaim(1, maxStreams) {
+		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", maxStreams))
+		return
+	}
+	filter, err := h.filterOf(r, tenant)
+	if err != nil {
+		httperror.Refuse(w, err)
+		return
+	}
+	c, from, err := h.parse(r, tenant)
 	if err != nil {
 		httperror.Refuse(w, err)
 		return
@@ -106,11 +113,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // filterOf returns the series that a request follows.
-func (h *Handler) filterOf(r *http.Request) (filter seriesfilter.Filter, err error) {
-	tenant, err := h.Tenancy.FromRequest(r)
-	if err != nil {
-		return nil, err
-	}
+func (h *Handler) filterOf(r *http.Request, tenant string) (filter seriesfilter.Filter, err error) {
 	query, size := r.URL.Query(), querytext.Size{Limits: querytext.Fixed()}
 	size.Limits.MaxRegexpBytes = maxRegexpBytes
 	seriesfilter.AddTexts(&size, query, r.Header)
@@ -148,11 +151,7 @@ func parseFilter(r *http.Request, tenant string, limits querytext.Limits) (serie
 }
 
 // parse returns what the request follows, and from where.
-func (h *Handler) parse(r *http.Request) (c Config, from Position, err error) {
-	name, err := h.Tenancy.FromRequest(r)
-	if err != nil {
-		return c, from, err
-	}
+func (h *Handler) parse(r *http.Request, name string) (c Config, from Position, err error) {
 	c = Config{Source: h.Source, Metadata: h.Metadata, Logger: h.Logger}
 	if c.Tenant, err = h.Tenant(r.Context(), name); err != nil {
 		return c, from, err
