@@ -1,6 +1,7 @@
 package tsdbshard
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -35,18 +36,18 @@ var (
 	_ TenantReader = (*block.CanonicalTenant)(nil)
 )
 
+func (t *maskedTenant) tombstones(ctx context.Context) (tombstone.List, error) {
+	return t.mask.tombstones(ctx, t.CanonicalTenant)
+}
+
 // Index returns a reader of the tenant's series.
 func (t *maskedTenant) Index() (tsdb.IndexReader, error) {
-	gone, err := t.mask.tombstones(uncanceled{}, t.CanonicalTenant)
-	if err != nil {
-		return nil, err
-	}
 	index, err := selection.ReaderOf(t.CanonicalTenant)
 	if err != nil {
 		return nil, err
 	}
 	stored, err := t.CanonicalTenant.Chunks()
-	return &maskedIndex{Reader: index, stored: stored, gone: gone, gatherer: gatherAll()}, err
+	return &maskedIndex{Reader: index, stored: stored, tenant: t, gatherer: gatherAll()}, err
 }
 
 // Chunks returns a reader of the chunks that readers of Index return.
@@ -60,10 +61,19 @@ type maskedIndex struct {
 	selection.Reader
 
 	stored tsdb.ChunkReader
-	gone   tombstone.List
+	tenant *maskedTenant
 
 	mu       sync.Mutex
 	gatherer *gatherer // one for all series, since its scratch space costs more than a chunk
+}
+
+// Live implements selection.Index. Every selection calls it before Series, which has no context. So
+// new deletions are matched here, where the query can end that.
+func (r *maskedIndex) Live(ctx context.Context, series selection.Set) (selection.Set, error) {
+	if _, err := r.tenant.tombstones(ctx); err != nil {
+		return nil, err
+	}
+	return r.Reader.Live(ctx, series)
 }
 
 // Series returns a series' labels and its remaining chunks.
@@ -71,7 +81,11 @@ func (r *maskedIndex) Series(ref storage.SeriesRef, builder *labels.ScratchBuild
 	if err := r.Reader.Series(ref, builder, metas); err != nil || metas == nil {
 		return err
 	}
-	gone := r.gone.Of(uint32(ref)).Intervals()
+	deleted, err := r.tenant.tombstones(uncanceled{})
+	if err != nil {
+		return err
+	}
+	gone := deleted.Of(uint32(ref)).Intervals()
 	if len(gone) == 0 {
 		return nil
 	}
@@ -127,7 +141,7 @@ type maskedExemplars struct{ t *maskedTenant }
 
 // Select is the block's Select without deleted exemplars.
 func (q maskedExemplars) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	gone, err := q.t.mask.tombstones(uncanceled{}, q.t.CanonicalTenant)
+	gone, err := q.t.tombstones(uncanceled{})
 	if err != nil {
 		return nil, err
 	}

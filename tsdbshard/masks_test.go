@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/tombstone"
 )
@@ -50,6 +51,13 @@ func TestADeletionOnASealedSetIsMatchedOnce(t *testing.T) {
 	end()
 	_, err = resolve(ended, all)
 	require.ErrorIs(t, err, context.Canceled)
+	v, err := sealed.View(all)
+	require.NoError(t, err)
+	index, err := selection.ReaderOf(v.Tenant(1))
+	require.NoError(t, err)
+	_, err = index.Live(ended, selection.Range(0, 3))
+	require.ErrorIs(t, err, context.Canceled, "a querier's selection")
+	v.Close()
 	require.Equal(t, []string{`{__name__="c"}`}, shown(all))
 	require.Equal(t, []string{`{__name__="b"}`, `{__name__="c"}`}, shown(all[:2]), "by an older map")
 	require.Len(t, shown(all[1:2]), 3, "by another node's list of another tenant")

@@ -161,14 +161,14 @@ var _ block.Mask = (*maskedTenant)(nil)
 
 // Undeleted implements block.Mask.
 func (t *maskedTenant) Undeleted(ctx context.Context, series selection.Set, mint, maxt int64) (selection.Set, error) {
-	gone, err := t.mask.tombstones(ctx, t.CanonicalTenant)
+	gone, err := t.tombstones(ctx)
 	if err != nil {
 		return nil, err
 	}
 	masked := &t.mask.series
 	masked.once.Do(func() { masked.set(gone, t.Meta()) })
 	search := sampleSearch{mint: mint, maxt: maxt}
-	if search.index, err = t.Index(); err != nil { //nolint:contextcheck // the deletions are resolved
+	if search.index, err = t.Index(); err != nil {
 		return nil, err
 	}
 	if search.chunks, err = t.Chunks(); err != nil {

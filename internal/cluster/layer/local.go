@@ -2,8 +2,6 @@ package layer
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
@@ -69,26 +67,16 @@ func (l Local) Stats(ctx context.Context, tenant quorate.TenantID, label string,
 
 // AnySeries implements Layer.
 func (l Local) AnySeries(ctx context.Context, tenant quorate.TenantID, matchers []*labels.Matcher) (bool, error) {
-	return anySeries(ctx, l.view.Tenant(tenant), matchers)
+	index, err := selection.ReaderOf(l.view.Tenant(tenant))
+	if err != nil {
+		return false, err
+	}
+	series, err := selection.Select(ctx, index, matchers)
+	return len(series) > 0, err
 }
 
 // Release implements Layer.
 func (l Local) Release() { l.view.Close() }
-
-// anySeries reports whether a reader has a matching series.
-func anySeries(ctx context.Context, reader tsdbshard.TenantReader, matchers []*labels.Matcher) (some bool, err error) {
-	index, err := reader.Index()
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, index.Close()) }()
-	// PostingsForMatchers may reorder its matchers.
-	matching, err := tsdb.PostingsForMatchers(ctx, index, slices.Clone(matchers)...)
-	if err != nil {
-		return false, err
-	}
-	return matching.Next(), matching.Err()
-}
 
 // Count implements Layer.
 func (l Local) Count(ctx context.Context, tenant quorate.TenantID, q cardinality.Question) (*cardinality.Part, error) {
