@@ -175,7 +175,27 @@ func (a *API) Evaluate(ctx context.Context, tenant, expression string, at time.T
 	if err := text.reserve(ctx); err != nil {
 		return nil, err
 	}
-	return rules.EngineQueryFunc(a.engine, a.source)(withRequest(ctx, r), expression, at)
+	result, err := rules.EngineQueryFunc(a.engine, a.source)(withRequest(ctx, r), expression, at)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.checkLongLabels(result); err != nil {
+		return nil, err
+	}
+	return result, nil
+}
+
+// checkLongLabels bounds the result of a rule. Its memory is no longer reserved while Prometheus' rule manager copies it.
+func (a *API) checkLongLabels(result upstream.Vector) error {
+	const usualBytes, part = 1024, 16
+	bytes := int64(0)
+	for i := range result {
+		bytes += max(int64(result[i].Metric.ByteSize())-usualBytes, 0)
+	}
+	if most := a.memory.mostForOne() / part; bytes > most {
+		return quorate.Errorf(quorate.TooLarge, "the result has %d MiB of labels beyond 1 KiB a series, and a rule may have %d MiB: build shorter labels, or raise memory_bytes", bytes>>20, most>>20)
+	}
+	return nil
 }
 
 // Engine returns the engine for evaluations outside of a request; see ForTenant.

@@ -73,6 +73,12 @@ func samplesOf(s *upstream.Series) int {
 	return n
 }
 
+// samplesOfLabels returns the number of floats that labels are worth. Long ones must not make a piece large.
+func samplesOfLabels(ls labels.Labels) int {
+	const sampleBytes = 64
+	return 1 + int(ls.ByteSize())/sampleBytes
+}
+
 // pieceSamples is the number of samples that a core encodes between two checks of the request:
 // less than a millisecond of work.
 const pieceSamples = 8_000
@@ -140,8 +146,12 @@ func sendPieces(out *output, pieces []parser.Value, asked *request) (err error) 
 func piecesOf(result parser.Value) (pieces []parser.Value) {
 	switch list := result.(type) {
 	case upstream.Vector:
-		for piece := range slices.Chunk(list, pieceSamples) {
-			pieces = append(pieces, piece)
+		first, samples := 0, 0
+		for i := range list {
+			if samples += samplesOfLabels(list[i].Metric); samples >= pieceSamples || i == len(list)-1 {
+				pieces = append(pieces, list[first:i+1])
+				first, samples = i+1, 0
+			}
 		}
 	case upstream.Matrix:
 		first, samples := 0, 0
@@ -152,7 +162,7 @@ func piecesOf(result parser.Value) (pieces []parser.Value) {
 					pieces = append(pieces, list[first:i])
 				}
 				pieces, first, samples = appendHistogramPieces(pieces, list[i:i+1]), i+1, 0
-			} else if samples += own + 1; samples >= pieceSamples || i == len(list)-1 {
+			} else if samples += own + samplesOfLabels(list[i].Metric); samples >= pieceSamples || i == len(list)-1 {
 				pieces = append(pieces, list[first:i+1])
 				first, samples = i+1, 0
 			}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/query/metricuse"
-	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
@@ -38,6 +37,8 @@ type exportShape interface {
 	head() []byte
 	// append appends samples of one series, of which there is at least one.
 	append(to []byte, of *sampletext.Run) []byte
+	// rowsAtOnce returns how many samples of a series append should get at most, so that its text stays small.
+	rowsAtOnce(series labels.Labels) int
 }
 
 // serveExport serves all samples of a selection in a shape, which it takes from the request.
@@ -55,11 +56,13 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 		announceDeltas(w, r, hasStarts)
 		e.output = newOutput(w)
 		defer e.release()
+		e.room = a.newShare(r.Context())
+		defer e.room.release()
 		read := directRead{name: "export", selectors: selectorsOf(r.Form), start: time.UnixMilli(e.mint), turns: a.exports, samples: true}
 		read.end = time.UnixMilli(min(e.maxt, a.config.Now().UnixMilli())) // the default end is later
 		err = a.run(r.Context(), read, func(ctx context.Context) (int64, error) {
 			a.use.series(ctx, metricuse.Export, e.mint, e.selectors)
-			err := e.run(queryctx.Streamed(ctx))
+			err := e.run(e.room.streamed(ctx))
 			return e.samples, err
 		})
 		switch {
@@ -121,6 +124,7 @@ type export struct {
 	rows       int // maximum per run
 
 	*output
+	room    *share // for a sort of several tenants
 	samples int64
 
 	// done is the position in the current span up to which everything is in text or sent.
@@ -172,17 +176,12 @@ func (e *export) run(ctx context.Context) error {
 	return nil
 }
 
-// sendSpan sends the samples of the closed range [mint, maxt]. If a node has gone that was
-// read from, it continues where it was, since another has the same samples.
+// sendSpan sends the samples of the closed range [mint, maxt]. If it must wait for memory, or a node
+// has gone that was read from, it continues where it was.
 func (e *export) sendSpan(ctx context.Context, mint, maxt int64) error {
 	e.done = position{}
-	for lost := 0; ; lost++ {
-		err := queryctx.Attempt(ctx, func(ctx context.Context) error { return e.readSpan(ctx, mint, maxt) })
-		if err == nil || lost == mostLostViews || !queryctx.IsLostView(err) || ctx.Err() != nil {
-			return err
-		}
-		forgetFailure(ctx)
-	}
+	e.room.again()
+	return e.room.repeat(ctx, func(ctx context.Context) error { return e.readSpan(ctx, mint, maxt) })
 }
 
 func (e *export) readSpan(ctx context.Context, mint, maxt int64) error {
@@ -218,6 +217,7 @@ type exportSink struct {
 	*export
 	sendText func() error
 	runs     sampletext.SeriesRuns
+	piece    sampletext.Run // scratch space
 	// through is the time up to which the series is in the runs, or was exported before.
 	through int64
 }
@@ -263,13 +263,26 @@ func (s *exportSink) endFullRuns() error {
 // endRuns adds the runs to the text.
 func (s *exportSink) endRuns() error {
 	for run := range s.runs.Take() {
-		if s.text = s.shape.append(s.text, run); s.isFull() {
-			if err := s.sendText(); err != nil {
-				return err
-			}
+		if err := s.addRun(run); err != nil {
+			return err
 		}
 	}
 	s.done = position{s.runs.Series(), s.through, true}
+	return nil
+}
+
+func (s *exportSink) addRun(run *sampletext.Run) error {
+	rows, starts := s.shape.rowsAtOnce(run.Series), run.Starts
+	for from := 0; from < len(run.Times); from += rows {
+		to := min(from+rows, len(run.Times))
+		s.piece = sampletext.Run{Series: run.Series, Times: run.Times[from:to], Values: run.Values[from:to], Starts: starts[min(from, len(starts)):min(to, len(starts))]}
+		if s.text = s.shape.append(s.text, &s.piece); !s.isFull() {
+			continue
+		}
+		if err := s.sendText(); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/transfer/sampletext"
 )
@@ -27,6 +29,8 @@ func (*jsonLines) contentType() string { return "application/stream+json; charse
 
 func (*jsonLines) head() []byte { return nil }
 
+func (*jsonLines) rowsAtOnce(labels.Labels) int { return sampletext.MaxRows }
+
 func (j *jsonLines) append(to []byte, of *sampletext.Run) []byte {
 	return (*sampletext.JSONLines)(j).Append(to, of)
 }
@@ -34,6 +38,7 @@ func (j *jsonLines) append(to []byte, of *sampletext.Run) []byte {
 // csvRows has a row for each sample, with the columns that the request asks for.
 type csvRows struct {
 	columns []csvColumn
+	width   int // bounds a row without its labels
 	clock   sampletext.Clock
 	// A row of the current series is a fixed text before each cell of a sample, and one at its end.
 	fixed []byte
@@ -84,11 +89,17 @@ func (c *csvRows) timeFormat(name string) appendCell {
 // exampleColumns is a parameter format of /export/csv.
 const exampleColumns = "__name__,job,__value__,__timestamp__:unix_ms"
 
+// maxFormatBytes bounds a row, together with the rule that no label has two columns.
+const maxFormatBytes = 16 << 10
+
 // csvRowsOf returns the shape of /export/csv.
 func csvRowsOf(r *http.Request) (exportShape, error) {
 	format := r.Form.Get("format")
 	if format == "" {
 		return nil, quorate.Errorf(quorate.Invalid, "no format parameter provided: it lists the columns, such as %s", exampleColumns)
+	}
+	if len(format) > maxFormatBytes {
+		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: it has %d bytes, and may have %d", "format", len(format), maxFormatBytes)
 	}
 	rows := new(csvRows)
 	for name := range strings.SplitSeq(format, ",") {
@@ -108,8 +119,11 @@ func csvRowsOf(r *http.Request) (exportShape, error) {
 			}
 		case isNoLabel(name):
 			return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q is no label, __value__ or __timestamp__; name the columns in their order, as in %s", "format", name, exampleColumns)
+		case slices.ContainsFunc(rows.columns, func(c csvColumn) bool { return c.name == name }):
+			return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: it names the label %q twice", "format", name)
 		}
 		rows.columns = append(rows.columns, c)
+		rows.width += sampletext.FieldBytes + 2*len(layout)
 	}
 	if !slices.ContainsFunc(rows.columns, func(c csvColumn) bool { return c.append != nil }) {
 		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q has no column __value__ or __timestamp__, so the rows would have no samples; name the columns as in %s", "format", format, exampleColumns)
@@ -136,6 +150,11 @@ func (c *csvRows) head() (names []byte) {
 	}
 	names[len(names)-1] = '\n'
 	return names
+}
+
+func (c *csvRows) rowsAtOnce(series labels.Labels) int {
+	const textBytes = 1 << 20
+	return 1 + textBytes/(c.width+2*int(series.ByteSize())) // quotes are doubled
 }
 
 func (c *csvRows) append(to []byte, of *sampletext.Run) []byte {

@@ -52,8 +52,8 @@ func (a *API) serveFederate(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	now := a.config.Now()
-	tenant, own := limitsOf(r.Context())
-	room := &share{of: a.memory, tenant: tenant, limits: own}
+	_, own := limitsOf(r.Context())
+	room := a.newShare(r.Context())
 	defer room.release() // when the client has the response
 	var samples []newestSample
 	read := directRead{name: "federate", selectors: selectors, start: now, end: now, turns: a.turns, samples: true}
@@ -94,7 +94,7 @@ func (a *API) newest(ctx context.Context, selectors [][]*labels.Matcher, now tim
 	mint := maxt - a.config.Engine.Lookback.Milliseconds()
 	q := a.source.querier(mint, maxt)
 	defer q.Close() //nolint:errcheck // all data has been read
-	selected := selectAny(ctx, q, true, &storage.SelectHints{Start: mint, End: maxt}, selectors)
+	selected := selectAny(room.charged(ctx), q, true, &storage.SelectHints{Start: mint, End: maxt}, selectors)
 	set := &countedSet{SeriesSet: selected, share: room, steps: 1}
 	var samples []newestSample
 	var it chunkenc.Iterator
@@ -105,10 +105,14 @@ func (a *API) newest(ctx context.Context, selectors [][]*labels.Matcher, now tim
 		if err != nil {
 			return nil, err
 		}
-		if some {
-			sample.series = series.Labels()
-			samples = append(samples, sample)
+		if !some {
+			continue
 		}
+		sample.series = series.Labels()
+		if err := sample.reserve(room); err != nil {
+			return nil, err
+		}
+		samples = append(samples, sample)
 	}
 	noteWarnings(ctx, set.Warnings())
 	// Labels are in order already, except that the name follows capital letters. This sort
@@ -116,7 +120,21 @@ func (a *API) newest(ctx context.Context, selectors [][]*labels.Matcher, now tim
 	slices.SortFunc(samples, func(a, b newestSample) int {
 		return strings.Compare(a.series.Get(labels.MetricName), b.series.Get(labels.MetricName))
 	})
-	return samples, set.Err()
+	if err := set.Err(); err != nil {
+		return nil, err // a request that waits must hold nothing
+	}
+	return samples, nil
+}
+
+// reserve reserves the memory that seriesBytes does not cover.
+func (s *newestSample) reserve(room *share) error {
+	const bucketCopies = 16 // a bucket of 8 bytes may become a message of its own
+	if s.histogram != nil {
+		if err := room.takeBytes(bucketCopies * s.histogram.Size()); err != nil {
+			return err
+		}
+	}
+	return room.reserveLongLabels(s.series)
 }
 
 // lastOf returns the last sample of an iterator, unless it is a staleness marker.

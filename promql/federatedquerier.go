@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/rawscan"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 )
@@ -61,7 +60,7 @@ type federatedQuerier[S storage.Labels, Set setOf[S]] struct {
 	kind     seriesKind[S, Set]
 	tenants  []namedTenant
 	queriers []querierOf[Set] // one for each tenant
-	room     reorderRoom
+	memory   *memory
 }
 
 // Select returns the series that match.
@@ -89,7 +88,7 @@ func (q *federatedQuerier[S, Set]) Select(ctx context.Context, sorted bool, hint
 		}
 		var set setOf[S] = &tenantSet[S]{setOf: q.queriers[i].Select(ctx, true, own, stored...), tenant: t.name, relabel: q.kind.relabel}
 		if reorder {
-			set = &reorderedSet[S]{setOf: set, room: &q.room, received: queryctx.Received(ctx)}
+			set = newReorderedSet(ctx, set, q.memory.mostForOne())
 		}
 		sets = append(sets, set.(Set))
 	}
@@ -142,7 +141,6 @@ func (q *federatedQuerier[S, Set]) union(hints *storage.LabelHints, matchers []*
 
 // Close closes the tenants' queriers.
 func (q *federatedQuerier[S, Set]) Close() error {
-	q.room.release()
 	errs := make([]error, len(q.queriers))
 	for i, own := range q.queriers {
 		errs[i] = own.Close()

@@ -55,7 +55,7 @@ func (f *federation) readingOf(t namedTenant) reading {
 
 // Querier merges the tenants' queriers.
 func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
-	all := &federatedQuerier[storage.Series, storage.SeriesSet]{kind: ofSamples, tenants: f.tenants, room: reorderRoom{of: f.memory}}
+	all := &federatedQuerier[storage.Series, storage.SeriesSet]{kind: ofSamples, tenants: f.tenants, memory: f.memory}
 	for _, t := range f.tenants {
 		q, err := f.readingOf(t).querier(ctx, mint, maxt)
 		if err != nil {
@@ -68,7 +68,7 @@ func (f *federation) Querier(ctx context.Context, _ quorate.TenantID, mint, maxt
 
 // ChunkQuerier merges the tenants' queriers.
 func (f *federation) ChunkQuerier(ctx context.Context, _ quorate.TenantID, mint, maxt int64) (storage.ChunkQuerier, error) {
-	all := &federatedQuerier[storage.ChunkSeries, storage.ChunkSeriesSet]{kind: ofChunks, tenants: f.tenants, room: reorderRoom{of: f.memory}}
+	all := &federatedQuerier[storage.ChunkSeries, storage.ChunkSeriesSet]{kind: ofChunks, tenants: f.tenants, memory: f.memory}
 	for _, t := range f.tenants {
 		q, err := f.readingOf(t).storedChunks(ctx, mint, maxt)
 		if err != nil {
@@ -103,15 +103,11 @@ func (e *federatedExemplars) Select(start, end int64, selectors ...[]*labels.Mat
 		if len(own) == 0 {
 			continue
 		}
-		inner, err := e.of.source.ExemplarQuerier(e.ctx, t.ID)
+		found, warnings, err := readExemplars(e.ctx, e.of.source, t.ID, start, end, own)
 		if err != nil {
 			return nil, err
 		}
-		q := &exemplarQuerier{inner: inner, failed: func(err error) error { return err }, warn: func(w annotations.Annotations) { e.warnings.Merge(w) }}
-		found, err := q.Select(start, end, own...)
-		if err != nil {
-			return nil, err
-		}
+		e.warnings.Merge(warnings)
 		for i := range found {
 			found[i].SeriesLabels = shownLabels(found[i].SeriesLabels, t.name)
 		}

@@ -19,35 +19,23 @@ const (
 	fewLabels = 16 << 10
 	// labelsGrowth is by how much the next attempt at a list is longer.
 	labelsGrowth = 4
-	// The memory of an entry until the client has it: its places in the lists of the shards and
-	// in the merged one, and for each of its bytes a copy from another node and the response.
-	labelBytes, labelCopies = 96, 3
+	// labelBytes is the memory of an entry without its text: its places in the lists of the shards and
+	// in the merged one.
+	labelBytes = 88
 )
 
-// labelLists is the memory of the lists of label names or values that one request reads.
-// Prometheus' API needs whole lists, so they cannot be streamed.
-type labelLists struct {
-	room *share
-	kept int64 // by the lists read so far
-}
-
-type labelListsKey struct{}
-
-// withLabelLists makes the lists of labels that a handler reads count as memory of queries,
-// until the handler has answered.
+// withLabelLists prepares a handler that reads lists of label names or values. Prometheus' API
+// needs whole lists, so they cannot be streamed.
 func (a *API) withLabelLists(next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		tenant, own := limitsOf(r.Context())
-		lists := &labelLists{room: &share{of: a.memory, tenant: tenant, limits: own}}
-		defer lists.room.release()
-		next(w, r.WithContext(context.WithValue(queryctx.ForLists(r.Context()), labelListsKey{}, lists)))
-	}
+	return a.withAnswerMemory(func(w http.ResponseWriter, r *http.Request) {
+		next(w, r.WithContext(queryctx.ForLists(r.Context())))
+	})
 }
 
 // readLabels reads a list within the memory for queries. Nobody knows the list's length before it
 // is read. So it asks for the beginning, and for more each time that it has reserved more.
 func readLabels(ctx context.Context, hints *storage.LabelHints, read func(*storage.LabelHints) ([]string, annotations.Annotations, error)) ([]string, annotations.Annotations, error) {
-	l, counted := ctx.Value(labelListsKey{}).(*labelLists)
+	l, counted := ctx.Value(answerMemoryKey{}).(*answerMemory)
 	if !counted {
 		return read(hints)
 	}
@@ -77,13 +65,7 @@ func readLabels(ctx context.Context, hints *storage.LabelHints, read func(*stora
 	}
 }
 
-func listBytes(list []string) int64 {
-	bytes := int64(len(list)) * labelBytes
-	for _, text := range list {
-		bytes += labelCopies * int64(len(text))
-	}
-	return bytes
-}
+func listBytes(list []string) int64 { return int64(len(list)*labelBytes + responseBytes(list...)) }
 
 // hold makes the share exactly so large, and waits for the memory if it must grow. It takes no
 // processor from other queries meanwhile.

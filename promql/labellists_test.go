@@ -25,8 +25,8 @@ func TestAListOfLabelsIsWholeOrTooLarge(t *testing.T) {
 	} {
 		config := EngineConfig{MaxMemoryBytes: 16 << 20, ProcessMemoryBytes: 64 << 20, BesideBytes: func() int64 { return c.index }}
 		m := newMemory(config, prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting", Help: "Queries that wait."}))
-		lists := &labelLists{room: &share{of: m, limits: unlimited}}
-		ctx := context.WithValue(t.Context(), labelListsKey{}, lists)
+		lists := &answerMemory{room: &share{of: m, limits: unlimited}}
+		ctx := context.WithValue(t.Context(), answerMemoryKey{}, lists)
 		list, _, err := readLabels(ctx, &storage.LabelHints{Limit: c.limit}, func(hints *storage.LabelHints) ([]string, annotations.Annotations, error) {
 			if hints.Limit == 0 || int64(hints.Limit)*labelBytes > 2*m.mostForOne() {
 				t.Fatalf("%+v: asked for %d values", c, hints.Limit)

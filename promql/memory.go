@@ -37,7 +37,6 @@ type memory struct {
 	bytes   int64
 	spare   func() int64 // is added to bytes, or nil
 	taken   fairqueue.Usage
-	sorting int64           // is reserved apart from taken; see reorderRoom
 	running fairqueue.Usage // counts the evaluating queries with a reservation
 	queued  []*place        // in order of arrival
 	tenants *fairqueue.Ledger
@@ -111,7 +110,7 @@ func (a *API) MemoryBytes() int64 { return a.memory.reserved() + a.texts.reserve
 func (m *memory) reserved() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.taken.Used() + m.sorting
+	return m.taken.Used()
 }
 
 // queue returns the number of queries that wait for memory.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // MetadataLister is a Queryable with several entries per metric family, which exist if
@@ -77,12 +78,31 @@ func (a *API) withSeries(ctx context.Context, all map[string][]metadata.Metadata
 
 // metadataOf returns the metadata of a family, or of all if it is empty, for the tenant
 // of the context's request.
-func metadataOf(ctx context.Context, family string) (map[string][]metadata.Metadata, annotations.Annotations, error) {
+func metadataOf(ctx context.Context, family string) (all map[string][]metadata.Metadata, warnings annotations.Annotations, _ error) {
 	of, err := readOf(ctx)
 	if err != nil || !of.tenant.Found {
 		return nil, of.tenant.Warnings, err
 	}
-	return metadataEntries(ctx, of.source, of.tenant.ID, family)
+	err = collect(ctx, func(ctx context.Context) error {
+		found, more, err := metadataEntries(ctx, of.source, of.tenant.ID, family)
+		if err == nil {
+			err = queryctx.Reserve(ctx, metadataResponseBytes(found))
+		}
+		if err == nil { // a request that waits must hold nothing
+			all, warnings = found, more
+		}
+		return err
+	})
+	return all, warnings, err
+}
+
+func metadataResponseBytes(families map[string][]metadata.Metadata) (bytes int) {
+	for name, entries := range families {
+		for _, m := range entries {
+			bytes += responseBytes(name, "type", string(m.Type), "help", m.Help, "unit", m.Unit)
+		}
+	}
+	return bytes
 }
 
 // metadataEntries is MetadataLister's method for any Queryable.

@@ -47,11 +47,9 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 	if err != nil {
 		return nil, err
 	}
-	steps := int(millisBetween(p.statement.Start, p.statement.End)/max(millis(p.statement.Interval), 1)) + 1
-	counted := countedQuerier{q, p.share, steps, p.starts, selectsByOrder(p.statement.Expr)}
-	if err = p.run(p.ctx, counted); errors.Is(err, plan.ErrLeftToEngine) {
+	if err = p.run(p.ctx, q); errors.Is(err, plan.ErrLeftToEngine) {
 		p.share.again()
-		return withInfoByTenant(p.ctx, counted, p.statement.Expr), nil
+		return p.forEngine(p.ctx, q, p.statement)
 	}
 	_ = q.Close() // as the engine does
 	if panicked, ok := errors.AsType[*workers.PanicError](err); ok {
@@ -63,13 +61,13 @@ func (p *planning) Querier(mint, maxt int64) (storage.Querier, error) {
 	return nil, cmp.Or(err, errAnswered)
 }
 
-func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
+func (p *planning) run(ctx context.Context, q storage.Querier) (err error) {
 	defer workers.Recover(&err)
 	if len(parser.ExtractSelectors(p.statement.Expr)) == 0 { // a health check must not need the storage
 		p.engine.metrics.evaluated(true, nil)
 		return plan.ErrLeftToEngine
 	}
-	source, partition := sourceOf(ctx, q.Querier)
+	source, partition := sourceOf(ctx, q)
 	if source == nil || p.engine.config.WithoutKernels {
 		p.engine.metrics.evaluated(false, nil)
 		return plan.ErrLeftToEngine
@@ -99,7 +97,7 @@ func (p *planning) run(ctx context.Context, q countedQuerier) (err error) {
 // reparse prepares the query once more, for a fallback. The plan replaces its expression by the part that falls back.
 func (p *planning) reparse(ctx context.Context, q storage.Querier) (query upstream.Query, err error) {
 	query, err = p.parse(ctx, p.engine.forParts(p.maxValues), storage.QueryableFunc(func(int64, int64) (storage.Querier, error) {
-		return withInfoByTenant(ctx, lentQuerier{q}, query.Statement().(*parser.EvalStmt).Expr), nil
+		return p.forEngine(ctx, lentQuerier{q}, query.Statement().(*parser.EvalStmt))
 	}))
 	return query, err
 }
@@ -121,40 +119,6 @@ func sourceOf(ctx context.Context, q storage.Querier) (_ plan.Source, partition 
 		return federatedSourceOf(ctx, q), TenantLabel
 	}
 	return nil, ""
-}
-
-// countedQuerier reserves memory for the series that the engine reads.
-type countedQuerier struct {
-	storage.Querier
-	share  *share
-	steps  int
-	starts bool // the engine reads start timestamps
-	sorted bool // the order of the series may change the answer
-}
-
-// selectsByOrder reports whether an expression keeps some series by their order, as topk does among equal
-// values. An open set has another order than a sealed one, which must not change the answer (PROTOCOL 46).
-func selectsByOrder(e parser.Expr) (found bool) {
-	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
-		if a, ok := n.(*parser.AggregateExpr); ok {
-			found = found || a.Op == parser.TOPK || a.Op == parser.BOTTOMK || a.Op == parser.LIMITK
-		}
-		return nil
-	})
-	return found
-}
-
-// Select returns series.
-func (q countedQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	steps := 1 // a fallback may have fewer than its query
-	if hints != nil && hints.Step > 0 {
-		steps = q.steps
-	}
-	set := q.Querier.Select(ctx, sorted || q.sorted, hints, matchers...)
-	if q.starts {
-		set = withRealStarts(set, hints)
-	}
-	return &countedSet{SeriesSet: set, share: q.share, steps: steps}
 }
 
 // lentQuerier is the querier of a query, for one of its fallbacks.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
@@ -62,29 +61,6 @@ func (q *queryable) ChunkQuerier(mint, maxt int64) (storage.ChunkQuerier, error)
 			return of.chunkQuerier(ctx, mint, maxt)
 		},
 	}}}, nil
-}
-
-// ExemplarQuerier opens the tenant's exemplars for one Select.
-func (q *queryable) ExemplarQuerier(ctx context.Context) (storage.ExemplarQuerier, error) {
-	of, err := q.of(ctx)
-	if err != nil {
-		return nil, fromStorage(ctx, err)
-	}
-	if !of.tenant.Found {
-		noteWarnings(ctx, of.tenant.Warnings)
-		return noExemplars{}, nil
-	}
-	inner, err := of.source.ExemplarQuerier(ctx, of.tenant.ID)
-	if err != nil {
-		return nil, fromStorage(ctx, err)
-	}
-	return &exemplarQuerier{
-		inner:  inner,
-		filter: of.filter,
-		note:   func(selectors [][]*labels.Matcher) { noteValues(ctx, "", selectors...) },
-		failed: func(err error) error { return fromStorage(ctx, err) },
-		warn:   func(of annotations.Annotations) { noteWarnings(ctx, of) },
-	}, nil
 }
 
 // once opens something at its first use and closes it once. Concurrent first uses wait
@@ -289,40 +265,3 @@ type chunkSeriesSet struct {
 }
 
 func (s chunkSeriesSet) Err() error { return s.failed(s.ChunkSeriesSet.Err()) }
-
-type exemplarQuerier struct {
-	inner  storage.ExemplarQuerier
-	filter seriesfilter.Filter
-	note   func(selectors [][]*labels.Matcher) // may be nil
-	failed func(error) error
-	warn   func(annotations.Annotations)
-}
-
-func (q *exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	if q.note != nil {
-		q.note(matchers)
-	}
-	if c, ok := q.inner.(io.Closer); ok {
-		defer c.Close() //nolint:errcheck // a completely read view has nothing to lose
-	}
-	results, err := q.inner.Select(start, end, q.filter.Narrow(matchers...)...)
-	if err != nil {
-		return nil, q.failed(err)
-	}
-	if w, ok := q.inner.(interface {
-		Warnings() annotations.Annotations
-	}); ok {
-		q.warn(w.Warnings())
-	}
-	if results == nil {
-		// Grafana's health check expects a list, and nil would be encoded as null.
-		results = []exemplar.QueryResult{}
-	}
-	return results, nil
-}
-
-type noExemplars struct{}
-
-func (noExemplars) Select(int64, int64, ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	return []exemplar.QueryResult{}, nil
-}

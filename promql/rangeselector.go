@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/quorate/quorate/internal/query/kernel"
@@ -19,14 +20,14 @@ import (
 
 // readRange answers a query that is only a range selector, with the samples, limits and statistics of
 // Prometheus' engine. The result is valid until p.points is released.
-func (p *planning) readRange(ctx context.Context, q countedQuerier, matchers []*labels.Matcher) (*plan.Result, error) {
-	set := q.Querier.Select(ctx, true, rawscan.Hints(upstream.FindMinMaxTime(p.statement)), slices.Clone(matchers)...)
-	counted := &countedSet{SeriesSet: set, share: q.share, steps: 1}
+func (p *planning) readRange(ctx context.Context, q storage.Querier, matchers []*labels.Matcher) (*plan.Result, error) {
+	set := q.Select(p.share.charged(ctx), true, rawscan.Hints(upstream.FindMinMaxTime(p.statement)), slices.Clone(matchers)...)
+	counted := &countedSet{SeriesSet: set, share: p.share, steps: 1}
 	sink := &rangeSink{points: &p.points, maxSamples: p.maxValues, reserve: p.share.takeBytes, ended: ctx.Err}
 	reader, matrix := rawscan.NewReader(sink), upstream.Matrix{}
 	for counted.Next() {
 		series := set.At()
-		if err := reader.Read(series); err != nil {
+		if err := cmp.Or(p.share.reserveLongLabels(series.Labels()), reader.Read(series)); err != nil {
 			return nil, err
 		}
 		if floats := p.points.take(); len(floats)+len(sink.histograms) > 0 {

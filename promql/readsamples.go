@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"sync"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/labels"
@@ -30,13 +31,25 @@ func (a *API) readSamples(w http.ResponseWriter, r *http.Request, request queryt
 	if !ok {
 		answer = new(sampledAnswer)
 	}
-	defer a.answers.Put(answer)
-	answer.reset(a.config.Read.Samples)
-	for i, query := range request.Queries {
-		if err := a.readQuery(r.Context(), query, request.Selectors[i], answer); err != nil {
-			refuseRead(w, err)
-			return
+	room := a.newShare(r.Context())
+	defer room.release()
+	defer func() {
+		answer.reset()
+		a.answers.Put(answer)
+	}()
+	answer.limit, answer.reserve = a.config.Read.Samples, room.takeBytes
+	err := room.repeat(room.charged(r.Context()), func(ctx context.Context) error {
+		for i, query := range request.Queries {
+			if err := a.readQuery(ctx, query, request.Selectors[i], answer); err != nil {
+				answer.reset()
+				return err
+			}
 		}
+		return nil
+	})
+	if err != nil {
+		refuseRead(w, err)
+		return
 	}
 	w.Header().Set("Content-Type", "application/x-protobuf")
 	w.Header().Set("Content-Encoding", "snappy")
@@ -62,54 +75,99 @@ const tagResult = 1<<3 | 2
 // the memory for a response costs more than writing it.
 type sampledAnswer struct {
 	samples, limit int
+	reserve        func(bytes int) error
 
-	series     []byte   // the current one
-	pending    []byte   // not yet compressed
-	size       int      // of all that was compressed
-	compressed []byte   // the elements, with the head of each result behind its series
-	parts      [][]byte // of compressed, in the order of the response
-	block      []byte   // scratch space
+	series   []byte   // the current one
+	reserved int      // for its copies
+	pending  []byte   // not yet compressed
+	size     int      // of all that was compressed
+	slabs    []*slab  // have the elements
+	open     []byte   // the elements that are in no part yet, with the rest of the last slab as its capacity
+	parts    [][]byte // of the slabs, in the order of the response
+	block    []byte   // scratch space
 }
 
-// reset begins an answer with a maximum number of samples.
-func (a *sampledAnswer) reset(limit int) {
-	*a = sampledAnswer{limit: limit, series: a.series, pending: a.pending[:0], compressed: a.compressed[:0], block: a.block}
+// slab is a piece of an answer. One buffer would be copied whenever it grows.
+type slab [1 << 20]byte
+
+var spareAnswerSlabs = sync.Pool{New: func() any { return new(slab) }}
+
+// reset empties the answer, and keeps only little memory.
+func (a *sampledAnswer) reset() {
+	const maxKeptSlabs = 64 // no query reserves them
+	for _, s := range a.slabs[:min(len(a.slabs), maxKeptSlabs)] {
+		spareAnswerSlabs.Put(s)
+	}
+	if a.reserved > len(slab{}) {
+		a.series, a.pending = nil, nil
+	}
+	*a = sampledAnswer{limit: a.limit, reserve: a.reserve, series: a.series, pending: a.pending[:0], block: a.block}
 }
 
 // add appends the result of a query.
 func (a *sampledAnswer) add(ctx context.Context, set storage.SeriesSet) error {
-	reader, sizeBefore, from := rawscan.NewReader(a), a.size, len(a.compressed)
+	reader, sizeBefore, head := rawscan.NewReader(a), a.size, len(a.parts)
 	for set.Next() {
 		series := set.At()
 		a.series = appendLabels(a.series[:0], series.Labels())
 		if err := cmp.Or(reader.Read(series), ctx.Err()); err != nil {
 			return err
 		}
-		if a.pending = writeproto.AppendField(a.pending, writeproto.TagSeries, a.series); len(a.pending) >= snappyPiece*3/4 {
-			a.compress()
+		if a.pending = writeproto.AppendField(a.pending, writeproto.TagSeries, a.series); len(a.pending) < snappyPiece*3/4 {
+			continue
+		}
+		if err := a.compress(); err != nil {
+			return err
 		}
 	}
-	a.compress()
-	to := len(a.compressed)
+	if err := cmp.Or(set.Err(), a.compress()); err != nil {
+		return err
+	}
+	a.endPart()
 	a.pending = binary.AppendUvarint(append(a.pending, tagResult), uint64(a.size-sizeBefore))
-	a.compress()
-	if a.parts = append(a.parts, a.compressed[to:], a.compressed[from:to]); uint64(a.size) > math.MaxUint32 {
+	if err := a.compress(); err != nil {
+		return err
+	}
+	a.parts = slices.Insert(a.parts, head, a.open) // the head of a result has the length of its series
+	if a.open = a.open[len(a.open):]; uint64(a.size) > math.MaxUint32 {
 		return quorate.Errorf(quorate.Invalid, "the answer has %d bytes, and Snappy allows 4 GiB: ask for the streamed response type, for fewer series or for less time", a.size)
 	}
-	return set.Err()
+	return nil
 }
 
 // snappyPiece is the largest input for which s2 has a small table.
 const snappyPiece = 64 << 10
 
-func (a *sampledAnswer) compress() {
+func (a *sampledAnswer) compress() error {
 	for piece := range slices.Chunk(a.pending, snappyPiece) {
-		if a.block = s2.EncodeSnappy(a.block[:cap(a.block)], piece); len(a.block) > cap(a.compressed)-len(a.compressed) {
-			a.compressed = slices.Grow(a.compressed, len(a.compressed)) // append would add only a quarter
+		a.block = s2.EncodeSnappy(a.block[:cap(a.block)], piece)
+		if err := a.makeRoom(len(a.block)); err != nil {
+			return err
 		}
-		a.compressed = append(a.compressed, a.block[protowire.SizeVarint(uint64(len(piece))):]...)
+		a.open = append(a.open, a.block[protowire.SizeVarint(uint64(len(piece))):]...)
 	}
 	a.size, a.pending = a.size+len(a.pending), a.pending[:0]
+	return nil
+}
+
+// makeRoom begins another slab unless the last has some more bytes free.
+func (a *sampledAnswer) makeRoom(bytes int) error {
+	if bytes <= cap(a.open)-len(a.open) {
+		return nil
+	}
+	if err := a.reserve(len(slab{})); err != nil {
+		return err
+	}
+	a.endPart()
+	next := spareAnswerSlabs.Get().(*slab)
+	a.slabs, a.open = append(a.slabs, next), next[:0]
+	return nil
+}
+
+func (a *sampledAnswer) endPart() {
+	if len(a.open) > 0 {
+		a.parts, a.open = append(a.parts, a.open), a.open[len(a.open):]
+	}
 }
 
 // send writes the block. That fails only if the client has disconnected.
@@ -147,5 +205,11 @@ func (a *sampledAnswer) count(samples int) error {
 	if a.samples += samples; a.samples > a.limit {
 		return quorate.Errorf(quorate.Invalid, "exceeded sample limit (%d): ask for the streamed response type, for fewer series or for less time", a.limit)
 	}
-	return nil
+	const copies = 3 // of a series: its own, that in pending, and one while either grows
+	more := copies*cap(a.series) - a.reserved
+	if more <= 0 {
+		return nil
+	}
+	a.reserved += more
+	return a.reserve(more)
 }

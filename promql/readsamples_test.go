@@ -47,7 +47,7 @@ func TestSampledAnswersHaveTheBytesOfUpstreams(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := sampledAnswer{limit: 1e6}
+	answer := sampledAnswer{limit: 1e6, reserve: func(int) error { return nil }}
 	for _, list := range [][]storage.Series{series, nil} {
 		if err := answer.add(t.Context(), &listedSeries{SeriesSet: storage.EmptySeriesSet(), list: list}); err != nil {
 			t.Fatal(err)

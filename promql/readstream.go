@@ -37,15 +37,25 @@ func (a *API) readStream(w http.ResponseWriter, r *http.Request, request queryte
 	w.Header().Set("Content-Type", "application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse")
 	s := &chunkStream{output: newOutput(w), frameBytes: a.config.Read.FrameBytes, checksums: crc32.MakeTable(crc32.Castagnoli)}
 	defer s.release()
-	for i, query := range request.Queries {
-		s.query = int64(i)
-		if err := s.addQuery(r.Context(), a.source, query, request.Selectors[i], form); errors.Is(err, errClientGone) {
-			return
-		} else if err != nil {
-			// After the first frames, a client takes the text for a damaged frame, as from Prometheus.
-			refuseRead(w, err)
-			return
+	room := a.newShare(r.Context())
+	defer room.release()
+	err := room.stream(r.Context(), func() bool { return s.begun }, func(ctx context.Context) error {
+		s.text = s.text[:0]
+		for i, query := range request.Queries {
+			s.query = int64(i)
+			if err := s.addQuery(ctx, a.source, query, request.Selectors[i], form); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+	if errors.Is(err, errClientGone) {
+		return
+	}
+	if err != nil {
+		// After the first frames, a client takes the text for a damaged frame, as from Prometheus.
+		refuseRead(w, err)
+		return
 	}
 	_ = s.flush() // it fails if the client has disconnected
 }

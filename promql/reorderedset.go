@@ -3,17 +3,23 @@ package promql
 import (
 	"cmp"
 	"container/heap"
+	"context"
 	"sync/atomic"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/query/queryctx"
 )
 
 // reorderedSet sorts a tenant's series by their shown labels. It gets them in the order of their stored
 // labels, and holds a series back only while a later one may precede it (see leastFrom).
 type reorderedSet[S storage.Labels] struct {
 	setOf[S]
-	room *reorderRoom
+	// reserve reserves the memory of waiting series. held is their sum, and most what a query may use.
+	reserve    func(bytes int) error
+	held, most int64
 	// received counts the bytes from other nodes, whose series have their samples with them. It is
 	// nil if query.max_remote_bytes limits those.
 	received *atomic.Int64
@@ -25,6 +31,11 @@ type reorderedSet[S storage.Labels] struct {
 	err     error
 }
 
+func newReorderedSet[S storage.Labels](ctx context.Context, stored setOf[S], most int64) *reorderedSet[S] {
+	reserve := func(bytes int) error { return queryctx.Reserve(ctx, bytes) }
+	return &reorderedSet[S]{setOf: stored, reserve: reserve, most: most, received: queryctx.Received(ctx)}
+}
+
 // Next moves to the next series. After an error there is none, because any may be missing.
 func (s *reorderedSet[S]) Next() bool {
 	for !s.ended && !s.hasNext() {
@@ -34,7 +45,7 @@ func (s *reorderedSet[S]) Next() bool {
 		return false
 	}
 	next := heap.Pop(&s.waiting).(waitingSeries[S])
-	s.room.give(next.bytes)
+	s.give(next.bytes)
 	s.current = next.series
 	return true
 }
@@ -51,14 +62,29 @@ func (s *reorderedSet[S]) read() {
 		s.end()
 		return
 	}
-	bytes := seriesBytes + s.receivedBytes() - before
-	if s.err = s.room.take(bytes); s.err != nil {
+	series := s.setOf.At()
+	bytes := seriesBytes + int64(series.Labels().ByteSize()) + s.receivedBytes() - before
+	if s.err = s.take(bytes); s.err != nil {
 		s.end()
 		return
 	}
-	series := s.setOf.At()
 	heap.Push(&s.waiting, waitingSeries[S]{series, bytes})
 	s.least = leastFrom(series.Labels())
+}
+
+func (s *reorderedSet[S]) take(bytes int64) error {
+	if s.held+bytes > s.most {
+		return quorate.Errorf(quorate.TooLarge,
+			"a read of several tenants sorts the series of a metric that have a stored label %s, and these need more than the %d MiB of memory that a query may use: read one tenant at a time, or select fewer series",
+			TenantLabel, s.most>>20)
+	}
+	s.held += bytes
+	return s.reserve(int(bytes))
+}
+
+func (s *reorderedSet[S]) give(bytes int64) {
+	s.held -= bytes
+	_ = s.reserve(-int(bytes)) // only growth fails
 }
 
 func (s *reorderedSet[S]) receivedBytes() int64 {
@@ -73,9 +99,7 @@ func (s *reorderedSet[S]) end() {
 	if s.Err() == nil {
 		return
 	}
-	for _, w := range s.waiting {
-		s.room.give(w.bytes)
-	}
+	s.give(s.held)
 	s.waiting = nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/annotations"
 	"github.com/stretchr/testify/require"
@@ -56,12 +55,14 @@ func numbered(metrics, each int, name string, more ...string) *storedSet {
 	return s
 }
 
-func memoryOf(process int64) *memory {
-	return newMemory(EngineConfig{ProcessMemoryBytes: process}, prometheus.NewGauge(prometheus.GaugeOpts{}))
-}
-
-func reordered(stored *storedSet, m *memory) *reorderedSet[bareSeries] {
-	return &reorderedSet[bareSeries]{setOf: stored, room: &reorderRoom{of: m}, received: &stored.received}
+// reordered returns the set, and the memory that it has reserved.
+func reordered(stored *storedSet, most int64) (*reorderedSet[bareSeries], *int) {
+	reserved := new(int)
+	reserve := func(bytes int) error {
+		*reserved += bytes
+		return nil
+	}
+	return &reorderedSet[bareSeries]{setOf: stored, reserve: reserve, most: most, received: &stored.received}, reserved
 }
 
 func TestReorderedSeriesAreSortedByTheirShownLabels(t *testing.T) {
@@ -85,7 +86,7 @@ func TestReorderedSeriesAreSortedByTheirShownLabels(t *testing.T) {
 			want = append(want, shownLabels(lset, "t"))
 		}
 		slices.SortFunc(want, labels.Compare)
-		for set := reordered(stored, memoryOf(1<<30)); set.Next(); {
+		for set, _ := reordered(stored, 1<<30); set.Next(); {
 			got = append(got, set.At().Labels())
 		}
 		require.Equal(t, want, got)
@@ -102,7 +103,7 @@ func TestFewSeriesWaitToBeReordered(t *testing.T) {
 		"a stored label of tenants": {numbered(20, 10, "pod", TenantLabel, "a"), 10},
 	} {
 		sent, ahead := 0, 0
-		for set := reordered(c.stored, memoryOf(1<<30)); set.Next(); {
+		for set, _ := reordered(c.stored, 1<<30); set.Next(); {
 			sent++
 			ahead = max(ahead, c.stored.read-sent)
 		}
@@ -113,43 +114,42 @@ func TestFewSeriesWaitToBeReordered(t *testing.T) {
 
 // An export would continue behind a waiting series, and so leave out the unread ones before it.
 func TestNoSeriesThatWaitsIsSentAfterAnError(t *testing.T) {
-	m, stored := memoryOf(1<<30), numbered(1, 2*unreserved/seriesBytes, "pod", TenantLabel, "a")
+	stored := numbered(1, 2*unreserved/seriesBytes, "pod", TenantLabel, "a")
 	stored.late = errors.New("lost")
-	set := reordered(stored, m)
+	set, reserved := reordered(stored, 1<<30)
 	require.False(t, set.Next())
 	require.ErrorIs(t, set.Err(), stored.late)
-	require.Zero(t, m.sorting)
+	require.Zero(t, *reserved)
 }
 
 func TestSeriesThatWaitReserveMemory(t *testing.T) {
 	const series = 3 * unreserved / seriesBytes
 	ofOneMetric := func() *storedSet { return numbered(1, series+2, "pod", TenantLabel, "a") }
-	m := memoryOf(4 * unreserved)
-	first := reordered(ofOneMetric(), m)
+	first, reserved := reordered(ofOneMetric(), 4*unreserved)
 	require.True(t, first.Next())
-	require.EqualValues(t, 3*unreserved, m.sorting)
-
-	second := reordered(ofOneMetric(), m)
-	require.False(t, second.Next())
-	require.ErrorIs(t, second.Err(), errSortsCrowded)
-
-	for range series {
+	require.Greater(t, *reserved, 3*unreserved)
+	for range series + 1 {
 		require.True(t, first.Next())
 	}
-	require.Zero(t, m.sorting)
+	require.Zero(t, *reserved)
 
-	alone := reordered(ofOneMetric(), memoryOf(2*unreserved))
+	crowded, _ := reordered(ofOneMetric(), 4*unreserved)
+	crowded.reserve = func(int) error { return errCrowded }
+	require.False(t, crowded.Next())
+	require.ErrorIs(t, crowded.Err(), errCrowded)
+
+	alone, _ := reordered(ofOneMetric(), 2*unreserved)
 	require.False(t, alone.Next())
 	require.Equal(t, quorate.TooLarge, quorate.KindOf(alone.Err()))
 }
 
 func TestSeriesThatWaitReserveTheSamplesFromOtherNodes(t *testing.T) {
-	m, stored := memoryOf(1<<30), numbered(1, 5, "pod", TenantLabel, "a")
+	stored := numbered(1, 5, "pod", TenantLabel, "a")
 	stored.each = 3 * unreserved
-	set := reordered(stored, m)
+	set, reserved := reordered(stored, 1<<30)
 	for waiting := 4; waiting >= 0; waiting-- {
 		require.True(t, set.Next())
-		require.Equal(t, int64(waiting)*stored.each, m.sorting)
+		require.EqualValues(t, waiting, int64(*reserved)/stored.each)
 	}
 }
 
@@ -159,7 +159,7 @@ func BenchmarkReorderedSet(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			sent := 0
 			for b.Loop() {
-				for set := reordered(&storedSet{series: series}, memoryOf(1<<30)); set.Next(); {
+				for set, _ := reordered(&storedSet{series: series}, 1<<30); set.Next(); {
 					sent++
 				}
 			}

@@ -36,7 +36,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 	routes := []route{
 		{"GET POST", "/query", a.withDefaultRollup(timed("/query"))},
 		{"GET POST", "/query_range", withOpenEnd(timetext.IsOpenEnd, timed("/query_range"))},
-		{"GET POST", "/query_exemplars", a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.use.withValuesCounted(timed("/query_exemplars")))))},
+		{"GET POST", "/query_exemplars", a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.use.withValuesCounted(a.withAnswerMemory(timed("/query_exemplars"))))))},
 		{"GET POST", "/format_query", a.withFunctionsChecked(theirs("/format_query"))},
 		{"GET POST", "/parse_query", a.withFunctionsChecked(theirs("/parse_query"))},
 		{"POST", "/read", a.read()},
@@ -49,7 +49,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET POST", "/search/metric_names", withBoundedBatches(lists(a.described(timed("/search/metric_names"))))},
 		{"GET POST", "/search/label_names", withBoundedBatches(lists(timed("/search/label_names")))},
 		{"GET POST", "/search/label_values", withBoundedBatches(lists(timed("/search/label_values")))},
-		{"GET", "/metadata", a.inListTurn(a.serveMetadata)},
+		{"GET", "/metadata", a.inListTurn(a.withAnswerMemory(a.serveMetadata))},
 
 		{"GET POST", "/status/tsdb", a.inListTurn(withBareMatch(a.serveTSDBStatus))}, // a selector may be too long for an address
 		{"GET POST", "/status/metrics", a.inListTurn(a.serveMetrics)},
@@ -63,9 +63,9 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 		{"GET", "/openapi.yaml", a.serveOpenAPI()},
 		{"POST", "/write", theirs("/write")}, // which says that it is not enabled
 		{"POST", "/otlp/v1/metrics", a.serveNotOffered},
-	}
-	for _, path := range []string{"/rules", "/alerts", "/status/self_metrics"} {
-		routes = append(routes, route{"GET", path, seriesfilter.Reject(theirs(path))})
+		{"GET", "/rules", seriesfilter.Reject(a.withRulesCounted(theirs("/rules")))},
+		{"GET", "/alerts", seriesfilter.Reject(a.withRulesCounted(theirs("/alerts")))},
+		{"GET", "/status/self_metrics", seriesfilter.Reject(theirs("/status/self_metrics"))},
 	}
 	for _, path := range []string{
 		"/alertmanagers", "/status/config", "/status/runtimeinfo",

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"context"
 	"errors"
 	"io"
 	"math"
@@ -29,16 +30,23 @@ func (a *API) serveSeries(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.use.series(r.Context(), metricuse.List, request.mint, request.selectors)
-	q := a.source.querier(request.mint, request.maxt)
-	defer q.Close() //nolint:errcheck // all data has been read
 	hints := &storage.SelectHints{Start: request.mint, End: request.maxt, Func: seriesHint}
 	if limit > 0 && limit < math.MaxInt {
 		hints.Limit = limit + 1 // one more, to detect that there are more
 	}
-	room := spareHeldBack.Get().(*[heldBack]byte)
-	defer spareHeldBack.Put(room)
-	l := list{w: w, limit: limit, text: room[:0]}
-	warnings, err := q.List(queryctx.Streamed(queryctx.ForLists(r.Context())), hints, request.selectors, l.send)
+	text := spareHeldBack.Get().(*[heldBack]byte)
+	defer spareHeldBack.Put(text)
+	room := a.newShare(r.Context())
+	defer room.release()
+	var l list
+	var warnings annotations.Annotations
+	err = room.stream(queryctx.ForLists(r.Context()), func() bool { return l.begun }, func(ctx context.Context) (err error) {
+		q := a.source.querier(request.mint, request.maxt)
+		defer q.Close() //nolint:errcheck // all data has been read
+		l = list{w: w, limit: limit, text: text[:0]}
+		warnings, err = q.List(ctx, hints, request.selectors, l.send)
+		return err
+	})
 	switch {
 	case errors.Is(err, errEnough):
 		warnings = annotations.New().Merge(warnings)

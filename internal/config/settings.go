@@ -204,7 +204,7 @@ func querySettings(q *Query) []setting {
 			durationValue{&q.Lookback, time.Second, day}},
 		{"query.concurrency", "How many queries run at once; others wait.",
 			countValue{&q.Concurrency, 1, 10_000}},
-		{"query.max_remote_bytes", "Limits what one query receives from other nodes (422), and the results that a node computes for all others. Exports and series lists are exempt.",
+		{"query.max_remote_bytes", "Limits what one query receives from other nodes (422), and the results that a node computes for all others. Exports, series lists and streamed remote reads are exempt.",
 			bytesValue{&q.MaxRemoteBytes, MiB, 64 * GiB}},
 		{"query.result_cache_bytes", "Caches results, so that a reloaded dashboard evaluates only new steps. A sum's last bit may differ. 0 turns it off.",
 			bytesValue{&q.ResultCacheBytes, 0, 1024 * GiB}},

@@ -90,6 +90,8 @@ type answer struct {
 // Serve returns the handler for one of the paths.
 func (e *Everywhere) Serve(path string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, release := promql.KeepAnswers(r.Context())
+		defer release()
 		page := r.URL.Query()
 		request := &nodeproto.RulesRequest{Path: path, Query: r.URL.RawQuery, Tenants: r.Header.Get(e.Tenancy.HeaderName())}
 		if addBrackets(page) {
@@ -100,7 +102,7 @@ func (e *Everywhere) Serve(path string) http.Handler {
 			query.Del("group_next_token") // which may name a group of another node
 			request.Query = query.Encode()
 		}
-		first, header, err := e.own(r.Context(), request, r.Header.Get("Origin"))
+		first, header, err := e.own(ctx, request, r.Header.Get("Origin"))
 		if err != nil {
 			refuse(w, err)
 			return
@@ -118,7 +120,7 @@ func (e *Everywhere) Serve(path string) http.Handler {
 		page.Del("group_limit")
 		page.Del("group_next_token")
 		request.Query = page.Encode()
-		all := e.gather(r.Context(), request, elsewhere)
+		all := e.gather(ctx, request, elsewhere)
 		all.cut(limit, token)
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(all.complete(path))

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/query/cardinality"
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/listing"
+	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/resultcache"
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/tsdbshard"
@@ -51,8 +52,31 @@ func (l Local) ChunkQuerier(tenant quorate.TenantID, mint, maxt, oldest int64) (
 }
 
 // Exemplars implements Layer.
-func (l Local) Exemplars(_ context.Context, tenant quorate.TenantID, start, end int64, matchers [][]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	return l.view.Tenant(tenant).ExemplarQuerier().Select(start, end, matchers...)
+func (l Local) Exemplars(ctx context.Context, tenant quorate.TenantID, start, end int64, matchers [][]*labels.Matcher) (all []exemplar.QueryResult, _ error) {
+	err := l.EachExemplars(tenant, start, end, matchers, func(found exemplar.QueryResult) error {
+		all = append(all, found)
+		return queryctx.Reserve(ctx, BytesOfExemplars(found))
+	})
+	return all, err
+}
+
+// EachExemplars is Exemplars for one series at a time.
+func (l Local) EachExemplars(tenant quorate.TenantID, start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error {
+	all, err := l.view.Tenant(tenant).ExemplarQuerier().Select(start, end, matchers...)
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = each(all[i])
+	}
+	return err
+}
+
+// BytesOfExemplars returns the memory of the exemplars of a series, with a copy from merging them.
+func BytesOfExemplars(r exemplar.QueryResult) int {
+	const each = 128
+	bytes := each + int(r.SeriesLabels.ByteSize())
+	for _, e := range r.Exemplars {
+		bytes += each + int(e.Labels.ByteSize())
+	}
+	return bytes
 }
 
 // Metadata implements Layer.

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/wire"
 )
 
@@ -116,6 +117,9 @@ func (q *querier) metadata(ctx context.Context, family string) (layers []map[str
 	for _, s := range q.pinned.shards {
 		for _, l := range s.layers() {
 			found, err := l.Metadata(ctx, q.tenant, family)
+			if err == nil {
+				err = queryctx.Reserve(ctx, bytesOfMetadata(found))
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -131,6 +135,15 @@ func (q *querier) metadata(ctx context.Context, family string) (layers []map[str
 		}
 	}
 	return layers, nil
+}
+
+// bytesOfMetadata returns the memory of a layer's metadata, with their places in the maps that merge them.
+func bytesOfMetadata(all map[string]metadata.Metadata) (bytes int) {
+	const entryBytes = 256
+	for name, m := range all {
+		bytes += entryBytes + len(name) + len(m.Help) + len(m.Unit)
+	}
+	return bytes
 }
 
 // shownFamilies returns the names that the families of the shown metrics may have, or nil if no

@@ -1,6 +1,7 @@
 package remoteread
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,10 +111,7 @@ func (r *elementReader) next() ([]byte, error) {
 	element, err := r.recv()
 	switch {
 	case err == nil:
-		if received := queryctx.Received(r.ctx); received != nil {
-			received.Add(int64(len(element)))
-		}
-		return element, r.take(len(element))
+		return element, cmp.Or(r.take(len(element)), hold(r.ctx, len(element)))
 	case r.ctx.Err() != nil:
 		return nil, context.Cause(r.ctx) // as a reader on this node would say it
 	case errors.Is(err, io.EOF):
@@ -121,6 +119,15 @@ func (r *elementReader) next() ([]byte, error) {
 	default:
 		return nil, err
 	}
+}
+
+// hold counts received bytes as memory of the request, unless its reader does that itself.
+func hold(ctx context.Context, bytes int) error {
+	if received := queryctx.Received(ctx); received != nil {
+		received.Add(int64(bytes))
+		return nil
+	}
+	return queryctx.Reserve(ctx, bytes)
 }
 
 // finish processes the end of the stream.

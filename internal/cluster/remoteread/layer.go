@@ -1,6 +1,7 @@
 package remoteread
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -109,6 +110,7 @@ func (l *Layer) Exemplars(ctx context.Context, tenant quorate.TenantID, start, e
 	w := allTime(l.view, tenant)
 	w.Mint, w.Maxt = start, end
 	var all []exemplar.QueryResult
+	var refused error
 	request := &nodeproto.ExemplarsRequest{Window: w.message()}
 	for _, selector := range seriesfilter.Expand(matchers...) {
 		request.Selectors = append(request.Selectors, &nodeproto.Selector{Matchers: matcherMessages(selector)})
@@ -123,11 +125,14 @@ func (l *Layer) Exemplars(ctx context.Context, tenant quorate.TenantID, start, e
 			if err != nil {
 				return 0, nil, err
 			}
+			if refused = queryctx.Reserve(ctx, layer.BytesOfExemplars(r)); refused != nil {
+				return 0, nil, refused
+			}
 			all = append(all, r)
 		}
 		return len(m.GetSeries()), m.GetEnd(), nil
 	})
-	return all, err
+	return all, cmp.Or(refused, err)
 }
 
 // Metadata implements layer.Layer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
@@ -105,9 +106,6 @@ func (s *Server) handleLabels(ctx context.Context, from quorate.NodeID, b []byte
 	return sendMessage(send, &m)
 }
 
-// exemplarsAtOnce is the number of series in one element with exemplars.
-const exemplarsAtOnce = 1000
-
 // handleExemplars sends exemplars, series by series.
 func (s *Server) handleExemplars(ctx context.Context, from quorate.NodeID, b []byte, send func([]byte) error) error {
 	var req nodeproto.ExemplarsRequest
@@ -128,21 +126,22 @@ func (s *Server) handleExemplars(ctx context.Context, from quorate.NodeID, b []b
 		return err
 	}
 	defer free()
-	found, err := local.Exemplars(ctx, w.Tenant, w.Mint, w.Maxt, selectors)
+	var m nodeproto.ExemplarsResponse
+	count, bytes := 0, 0
+	err = local.EachExemplars(w.Tenant, w.Mint, w.Maxt, selectors, func(found exemplar.QueryResult) error {
+		count++
+		m.Series = append(m.Series, exemplarsMessage(&found))
+		if bytes += layer.BytesOfExemplars(found); bytes < frameBytes {
+			return nil
+		}
+		err := sendMessage(send, &m)
+		m.Series, bytes = nil, 0
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	var m nodeproto.ExemplarsResponse
-	for i := range found {
-		m.Series = append(m.Series, exemplarsMessage(&found[i]))
-		if len(m.Series) == exemplarsAtOnce {
-			if err := sendMessage(send, &m); err != nil {
-				return err
-			}
-			m.Series = m.Series[:0]
-		}
-	}
-	m.End = endOf(len(found), nil)
+	m.End = endOf(count, nil)
 	return sendMessage(send, &m)
 }
 

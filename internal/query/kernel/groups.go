@@ -162,7 +162,13 @@ func (g *groups) finish(storages *storageReaders, from, to int) (err error) {
 		if r.Labels, err = storages.labelsOf(g.members[i]); err != nil {
 			return err
 		}
-		bytes += int(r.Labels.ByteSize())
+		if bytes += int(r.Labels.ByteSize()); bytes < mostOwed {
+			continue
+		}
+		if err := g.memory.room.Reserve(bytes); err != nil {
+			return err
+		}
+		bytes = 0
 	}
 	return g.memory.room.Reserve(bytes)
 }

@@ -137,7 +137,7 @@ func (m match) pair(ctx context.Context, t *task, many []row, partners groups[ro
 		for j := range partners.members[g] {
 			if p := (pair{&many[i], &partners.members[g][j], keys[i]}); p.life().count() > 0 {
 				pairs, work = append(pairs, p), work+labelWork+p.life().count()
-				bytes += rowBytes + int(p.many.Labels.ByteSize()) + valueBytes*p.life().count()
+				bytes += rowBytes + m.labelBytes(p) + valueBytes*p.life().count()
 			}
 		}
 		if err = ctx.Err(); err == nil && bytes >= maxOwedBytes {
@@ -145,6 +145,14 @@ func (m match) pair(ctx context.Context, t *task, many []row, partners groups[ro
 		}
 	}
 	return pairs, work, cmp.Or(err, t.reserve(bytes))
+}
+
+// labelBytes bounds the labels of a pair's result.
+func (m match) labelBytes(p pair) int {
+	if len(m.include) == 0 {
+		return int(p.many.Labels.ByteSize())
+	}
+	return int(p.many.Labels.ByteSize() + p.one.Labels.ByteSize())
 }
 
 func (m match) combine(ctx context.Context, t *task, p pair) (row, error) {

@@ -58,14 +58,17 @@ type relabeler struct {
 
 func (o relabeling) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
 	out, hashes := slices.Clone(in[0]), make([]uint64, len(in[0]))
-	copies := strings.Count(o.text, "$") + 1 // of a source value, at most
+	copies, valueCopies := 1, 2 // of a source value in the new one, and of that: its own, and in the labels
+	if o.pattern != nil {
+		copies, valueCopies = strings.Count(o.text, "$"), 3 // it also grows in a buffer
+	}
 	err := each(ctx, t, len(out), 4*labelWork*len(out), func(s *relabeler, i int) error {
 		ls := out[i].Labels
-		bytes := rowBytes + int(ls.ByteSize())
+		bytes := rowBytes + int(ls.ByteSize()) + len(o.target)
 		s.values = s.values[:0]
 		for _, name := range o.sources {
 			v := ls.Get(name)
-			s.values, bytes = append(s.values, v), bytes+len(o.text)+copies*len(v)
+			s.values, bytes = append(s.values, v), bytes+valueCopies*(len(o.text)+copies*len(v))
 		}
 		if s.owed += bytes; s.owed >= maxOwedBytes {
 			if err := t.reserve(s.owed); err != nil {

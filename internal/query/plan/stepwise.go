@@ -26,6 +26,9 @@ func (o stepwise) evaluate(ctx context.Context, t *task, in [][]row) ([]row, err
 			return in[0], nil
 		}
 	}
+	if err := t.reserve(o.labelBytes(in)); err != nil {
+		return nil, err
+	}
 	var helper upstream.EvalNodeHelper
 	vectors, out := make([]upstream.Vector, len(o.call.Args)), collector{numbers: make(map[uint64]int)}
 	for step := range t.count() {
@@ -44,6 +47,23 @@ func (o stepwise) evaluate(ctx context.Context, t *task, in [][]row) ([]row, err
 		}
 	}
 	return out.rows, nil
+}
+
+// labelBytes bounds the labels that the function builds: for each row a key, and the labels of its results.
+func (o stepwise) labelBytes(in [][]row) int {
+	added := 0 // histogram_quantiles takes the name of a label
+	for _, arg := range o.call.Args {
+		if name, ok := arg.(*parser.StringLiteral); ok {
+			added += len(name.Val)
+		}
+	}
+	bytes := 0
+	for _, rows := range in {
+		for i := range rows {
+			bytes += int(rows[i].Labels.ByteSize()) + added
+		}
+	}
+	return bytes * (1 + len(in))
 }
 
 // collector makes rows of the vectors of ascending steps.

@@ -168,11 +168,12 @@ func eachTile[Scratch any](ctx context.Context, t *task, groups [][]row, do func
 
 // reduce returns a row for each group. fill writes its values in a tile, which are all missing before.
 func reduce[Scratch any](ctx context.Context, t *task, groups [][]row, by grouping, fill func(s *Scratch, at tile, alive []int, out []float64) error) ([]row, error) {
-	bytes := 0
+	bytes, labelBytes := 0, 0
 	for _, rows := range groups {
 		bytes += rowBytes + valueBytes*livesOf(rows).count()
+		labelBytes += int(rows[0].Labels.ByteSize())
 	}
-	if err := t.reserve(bytes); err != nil {
+	if err := t.reserve(bytes + labelBytes); err != nil {
 		return nil, err
 	}
 	out := make([]row, len(groups))

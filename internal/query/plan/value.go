@@ -12,13 +12,16 @@ import (
 // The memory of a series and of a value in Prometheus' form of a result, and in the response.
 const resultSeriesBytes, resultValueBytes = 1024, 48
 
+// resultLabelCopies is the memory for each byte of the widest labels, while a few series are escaped for the response.
+const resultLabelCopies = 64
+
 // minLentPoints is the size of a result from which Query.Points is worth the memory that it holds.
 const minLentPoints = 4096
 
 // valueOf returns the rows of the root as Prometheus' engine does.
 func (p *Plan) valueOf(rows []row) (parser.Value, error) {
 	values := countValues(rows)
-	if err := p.query.Take(resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*values); err != nil {
+	if err := p.query.Take(resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*values + resultLabelCopies*widestLabels(rows)); err != nil {
 		return nil, err
 	}
 	at, s := p.root.steps, p.query.Statement
@@ -38,6 +41,13 @@ func (p *Plan) valueOf(rows []row) (parser.Value, error) {
 		matrix[i] = seriesOf(&rows[i], at, points)
 	}
 	return matrix, nil
+}
+
+func widestLabels(rows []row) (bytes int) {
+	for i := range rows {
+		bytes = max(bytes, int(rows[i].Labels.ByteSize()))
+	}
+	return bytes
 }
 
 // appendVector appends the samples that rows have at a step.

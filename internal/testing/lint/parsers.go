@@ -26,7 +26,7 @@ const (
 // regexpCallers compile regular expressions themselves.
 var regexpCallers = []string{
 	"internal/config/listen.go", "promql/config.go", // http.cors_origin
-	"internal/query/plan/relabel.go", "internal/query/selection/prefixes.go", // parts of a parsed expression
+	"internal/query/enginesize/relabel.go", "internal/query/plan/relabel.go", "internal/query/selection/prefixes.go", // parts of a parsed expression
 	"internal/query/patternlint",             // accepted settings
 	"internal/ruler/templatelimit/regexp.go", // it has lower limits of its own
 }

@@ -1,0 +1,152 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/quorate/quorate/internal/query/queryctx"
+)
+
+// newShare returns an empty share for the context's request. The caller must release it.
+func (a *API) newShare(ctx context.Context) *share {
+	tenant, own := limitsOf(ctx)
+	return &share{of: a.memory, tenant: tenant, limits: own}
+}
+
+// charged returns a context whose reads reserve their memory in the share.
+func (s *share) charged(ctx context.Context) context.Context {
+	return queryctx.WithMemory(ctx, s.takeBytes)
+}
+
+// streamed is charged for a read that sends while it reads. Such a read lasts as long as its client likes,
+// so it takes no processor from other queries.
+func (s *share) streamed(ctx context.Context) context.Context {
+	return queryctx.Streamed(queryctx.WithMemory(ctx, func(bytes int) error {
+		defer s.leaveProcessor()
+		return s.takeBytes(bytes)
+	}))
+}
+
+func (s *share) leaveProcessor() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reserved != nil && s.reserved.running.Held() > 0 {
+		s.of.keep(s.reserved, s.heldLocked())
+	}
+}
+
+// stream is repeat for a read that sends while it reads. It holds no samples, except for a sort of
+// several tenants. Once its output has begun, it cannot wait for memory and begin again.
+func (s *share) stream(ctx context.Context, begun func() bool, attempt func(context.Context) error) error {
+	var final error
+	s.again()
+	err := s.repeat(s.streamed(ctx), func(ctx context.Context) error {
+		err := attempt(ctx)
+		if begun() {
+			final, err = err, nil
+		}
+		return err
+	})
+	return cmp.Or(final, err)
+}
+
+// answerMemory is the memory of an answer that is collected from one or more reads, and then encoded as a whole.
+// These share it, so that a request never waits for itself.
+type answerMemory struct {
+	room *share
+	kept int64 // by the reads so far
+}
+
+type answerMemoryKey struct{}
+
+// KeepAnswers returns a context whose requests keep the memory of their answers until release. It is for a
+// caller that records them, one at a time and for one tenant.
+func KeepAnswers(ctx context.Context) (_ context.Context, release func()) {
+	m := new(answerMemory)
+	return context.WithValue(ctx, answerMemoryKey{}, m), func() {
+		if m.room != nil {
+			m.room.release()
+		}
+	}
+}
+
+// withAnswerMemory makes the labels, exemplars, metadata and rules that a handler reads count as memory of
+// queries, until the handler has answered.
+func (a *API) withAnswerMemory(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Context().Value(answerMemoryKey{}) == nil {
+			ctx, release := KeepAnswers(r.Context())
+			defer release()
+			r = r.WithContext(ctx)
+		}
+		if m := r.Context().Value(answerMemoryKey{}).(*answerMemory); m.room == nil {
+			m.room = a.newShare(r.Context())
+		}
+		next(w, r)
+	}
+}
+
+// collect repeats a read until there is memory for all that it reserves by queryctx.Reserve.
+func collect(ctx context.Context, read func(context.Context) error) error {
+	m, counted := ctx.Value(answerMemoryKey{}).(*answerMemory)
+	if !counted {
+		return read(ctx)
+	}
+	var bytes atomic.Int64
+	reserve := func(more int) error {
+		bytes.Add(int64(more))
+		return m.room.takeBytes(more)
+	}
+	m.room.again()
+	err := m.room.repeat(queryctx.WithMemory(ctx, reserve), func(ctx context.Context) error {
+		bytes.Store(0)
+		if err := reserve(int(m.kept)); err != nil {
+			return err
+		}
+		return read(ctx)
+	})
+	m.kept = bytes.Load()
+	return err
+}
+
+// textCopies is how often a response holds each of its bytes, while its buffer grows or is copied.
+const textCopies = 3
+
+// escapeBytes has, for each byte of a text, how many more JSON may need.
+var escapeBytes = func() (more [256]uint8) {
+	const longest = len(`\u0000`) - 1
+	for b := range ' ' {
+		more[b] = uint8(longest)
+	}
+	more['<'], more['>'], more['&'], more['"'], more['\\'] = uint8(longest), uint8(longest), uint8(longest), 1, 1
+	return more
+}()
+
+// responseBytes returns the memory of some texts in a response.
+func responseBytes(texts ...string) (bytes int) {
+	for _, text := range texts {
+		bytes += len(text) + len(`"",`)
+		for i := range len(text) {
+			bytes += int(escapeBytes[text[i]])
+		}
+	}
+	return textCopies * bytes
+}
+
+// labelsResponseBytes returns the memory of labels in a response.
+func labelsResponseBytes(ls labels.Labels) (bytes int) {
+	ls.Range(func(l labels.Label) { bytes += responseBytes(l.Name, l.Value) })
+	return bytes
+}
+
+// reserveLongLabels reserves memory for labels that seriesBytes does not cover.
+func (s *share) reserveLongLabels(ls labels.Labels) error {
+	if ls.ByteSize() <= seriesBytes/4 {
+		return nil
+	}
+	return s.takeBytes(labelsResponseBytes(ls))
+}

@@ -1,0 +1,40 @@
+package promql
+
+import (
+	"net/http"
+
+	"github.com/prometheus/prometheus/rules"
+)
+
+// withRulesCounted waits for the memory of a list of rules or alerts. It counts all of the tenant's, although
+// parameters may select few. So it refuses no list, and a large one runs alone.
+func (a *API) withRulesCounted(next http.HandlerFunc) http.HandlerFunc {
+	return a.withAnswerMemory(func(w http.ResponseWriter, r *http.Request) {
+		const copies = 2 // of the response: package ruler records it, and merges it with those of other nodes
+		ctx, bytes := r.Context(), 0
+		for _, g := range a.rules(ctx).RuleGroups() {
+			for _, rule := range g.Rules() {
+				bytes += copies * ruleResponseBytes(rule)
+			}
+		}
+		m := ctx.Value(answerMemoryKey{}).(*answerMemory)
+		m.kept = max(m.kept, min(int64(bytes), a.memory.mostForOne()))
+		if err := m.room.hold(ctx, m.kept); err != nil {
+			a.refuse(w, err)
+			return
+		}
+		next(w, r)
+	})
+}
+
+func ruleResponseBytes(rule rules.Rule) int {
+	const each = textCopies * 256 // the fields of a rule or an alert
+	bytes := each + textCopies*int(rule.Query().PositionRange().End) + responseBytes(rule.Name()) + labelsResponseBytes(rule.Labels())
+	if alerting, ok := rule.(*rules.AlertingRule); ok {
+		bytes += labelsResponseBytes(alerting.Annotations())
+		alerting.ForEachActiveAlert(func(a *rules.Alert) {
+			bytes += each + labelsResponseBytes(a.Labels) + labelsResponseBytes(a.Annotations)
+		})
+	}
+	return bytes
+}
