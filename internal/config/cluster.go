@@ -20,6 +20,8 @@ func clusterSettings(c *Config) []setting {
 			textValue{&p.Advertise, "address", "`host:port`, or empty", emptyOr(checkAddress)}},
 		{"peer.allow_insecure", "Allows any `peer.listen` without TLS. Whoever reaches it can read and change all data.",
 			boolValue{&p.AllowInsecure}},
+		{"peer.allow_plaintext", "Lets a node with certificates talk with nodes that have none, while a cluster [turns TLS on](certificates.md#turn-tls-on). Whoever reaches `peer.listen` can then read and change all data.",
+			boolValue{&p.AllowPlaintext}},
 		{"peer.cert_file", "The node's certificate for [mutual TLS](cluster.md#on-several-machines). It is reread when it changes.",
 			textValue{&p.CertFile, "path", "a PEM file, or empty", anyText}},
 		{"peer.key_file", "Its private key.",

@@ -79,6 +79,8 @@ type Peer struct {
 	// which the port is bound.
 	Advertise     string
 	AllowInsecure bool
+	// AllowPlaintext lets a node with certificates talk with nodes that have none.
+	AllowPlaintext bool
 	// CertFile, KeyFile and CAFile are PEM files. Either all or none of them are set.
 	CertFile string
 	KeyFile  string

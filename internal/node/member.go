@@ -114,7 +114,7 @@ func (m *member) openPort() (err error) {
 	}
 	m.port, err = peer.Open(peer.Config{
 		Cluster: m.cluster, Self: m.identity.Node, Listener: m.peers, Resolve: m.addressOf, Gate: m.lineage, TLS: tls, Members: m.nodes,
-		Observer: m.links, Logger: m.logger, Registerer: m.options.Registry,
+		AllowPlaintext: m.settings.Peer.AllowPlaintext, Observer: m.links, Logger: m.logger, Registerer: m.options.Registry,
 	})
 	if err != nil {
 		return err

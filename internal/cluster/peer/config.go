@@ -48,6 +48,9 @@ type Config struct {
 	// TLS is the node's own certificate, and the check of the other side's, on
 	// every connection. Nil means plaintext.
 	TLS *TLS
+	// AllowPlaintext lets a Port with TLS talk with nodes that have none, so that a cluster can turn
+	// TLS on or off node by node. Such nodes are not authenticated.
+	AllowPlaintext bool
 	// Members returns the nodes of the cluster, against whose certificates renewed ones
 	// are tried. Nil means that there are none.
 	Members func() []quorate.NodeID

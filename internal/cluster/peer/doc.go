@@ -10,8 +10,9 @@
 //     delivered to a node other than the addressed one: a machine that took over an
 //     address does not get its predecessor's messages (PROTOCOL 1). A node without a
 //     cluster can call, and can be called by, only the methods of HandleStranger.
-//  2. With TLS, each side has shown a certificate for its own name. Renewed files
-//     replace working ones only if they work with the nodes that answer.
+//  2. With TLS, each side has shown a certificate for its own name, or for AnyNode.
+//     Only Config.AllowPlaintext admits a node without TLS. Renewed files replace
+//     working ones only if they work with the nodes that answer.
 //  3. The messages of one lane to one node are handled in the order of their Send.
 //     Each message is completed once, by its answer or by an error, even if the
 //     connection breaks or the Port closes.

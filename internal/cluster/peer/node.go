@@ -182,7 +182,7 @@ func (p *Port) dial(name string, open func(context.Context) (net.Conn, error)) (
 	client, err := grpc.NewClient("passthrough:///node",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return open(ctx) }),
 		grpc.WithAuthority("quorate"),
-		grpc.WithTransportCredentials(clientCredentials(p.cfg.TLS, name, p.cfg.Cluster)),
+		grpc.WithTransportCredentials(p.allowPlaintext(clientCredentials(p.cfg.TLS, name, p.cfg.Cluster), open)),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: pauses, MinConnectTimeout: connectTimeout}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: deadAfter}),
 		grpc.WithInitialWindowSize(streamWindow),

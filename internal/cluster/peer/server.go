@@ -65,7 +65,7 @@ const (
 // description is not generated, because the handlers take encoded messages.
 func (p *Port) newServer() *grpc.Server {
 	s := grpc.NewServer(
-		grpc.Creds(serverCredentials(p.cfg.TLS)),
+		grpc.Creds(p.allowPlaintext(serverCredentials(p.cfg.TLS), nil)),
 		grpc.ForceServerCodecV2(newCodec()),
 		// Each message is in an envelope.
 		grpc.MaxRecvMsgSize(p.maxFrame()),
@@ -193,6 +193,9 @@ func (p *Port) identify(ctx context.Context, h hello) error {
 		return nil
 	}
 	cert, err := certificateOf(ctx)
+	if errors.Is(err, errPlaintext) && p.cfg.AllowPlaintext {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -206,7 +209,7 @@ func certificateOf(ctx context.Context) (*x509.Certificate, error) {
 	}
 	info, ok := caller.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 {
-		return nil, errors.New("the connection showed no certificate")
+		return nil, errPlaintext
 	}
 	return info.State.PeerCertificates[0], nil
 }

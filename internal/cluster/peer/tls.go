@@ -18,6 +18,9 @@ import (
 	"github.com/quorate/quorate/internal/base/tlsfiles"
 )
 
+// AnyNode is the URI in a certificate that all nodes share, also those that are added later.
+const AnyNode = "spiffe://quorate/any-node"
+
 // TLS has a node's certificate, and the authorities that must have signed the other
 // side's, for every connection. Its Port reloads the files; see Port.ReloadCertificates.
 // It is safe for concurrent use.
@@ -30,7 +33,7 @@ type TLS struct {
 // authorities that sign the nodes' certificates. All files are PEM. The certificate
 // is used for both sides of a connection. Its subject alternative name must
 // identify the node, either as a DNS name that is the node's name, or as the URI
-// spiffe://quorate/<cluster>/node/<name>.
+// spiffe://quorate/<cluster>/node/<name>, or be the URI AnyNode.
 //
 // Apart from that, a certificate only needs a chain to the authorities. So these
 // should sign no certificates except those of nodes.
@@ -94,6 +97,9 @@ func checkName(cert *x509.Certificate, name string, cluster quorate.ClusterID) e
 		return nil
 	}
 	for _, uri := range cert.URIs {
+		if uri.String() == AnyNode {
+			return nil
+		}
 		if uri.Scheme != "spiffe" || uri.Host != "quorate" {
 			continue
 		}
