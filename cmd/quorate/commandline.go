@@ -63,6 +63,7 @@ type commandLine struct {
 	Archive     archiveCommand    `cmd:"" help:"List or check the points of an archive, without a server."`
 	Ctl         ctlCommand        `cmd:"" help:"Inspect and administer a running cluster."`
 	Config      configCommand     `cmd:"" help:"Check a configuration file."`
+	Secrets     secretsCommand    `cmd:"" help:"Create the tokens and the certificate of a new installation."`
 	Completion  completionCommand `cmd:"" help:"Print a script for shell completion."`
 	Complete    completeCommand   `cmd:"" hidden:"" help:"Print possible continuations of a command line."`
 	ShowVersion versionCommand    `cmd:"" name:"version" help:"Print the version and exit."`

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -59,11 +60,7 @@ func (c *configCheck) run(ctx context.Context, p process) error {
 	if err := checkPeerTLS(&settings, p.stderr); err != nil {
 		return err
 	}
-	tokens, err := node.ReadTokens(&settings)
-	if err != nil {
-		return err
-	}
-	if err := warnOfFile(p.stderr, tokens.Path, tokens.PatternWarnings()); err != nil {
+	if err := checkTokens(&settings, p.stderr); err != nil {
 		return err
 	}
 	if err := errors.Join(node.CheckStores(&settings), node.CheckAlerting(&settings)); err != nil {
@@ -93,6 +90,19 @@ func warnOfFile(w io.Writer, file string, warnings []string) error {
 		}
 	}
 	return nil
+}
+
+// checkTokens checks the tokens file, unless the first start is yet to create it.
+func checkTokens(settings *config.Config, warnings io.Writer) error {
+	_, err := os.Stat(filepath.Dir(settings.Access.TokensFile))
+	if settings.Access.CreateTokens && errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	tokens, err := node.ReadTokens(settings)
+	if err != nil {
+		return err
+	}
+	return warnOfFile(warnings, tokens.Path, tokens.PatternWarnings())
 }
 
 // checkPeerTLS fails for certificates that prevent a start, and warns of those that other nodes would reject.

@@ -46,6 +46,8 @@ quorate archive verify s3://metrics/quorate --options-file=s3.yml --backup=befor
 quorate archive verify file:///mnt/archive --before=2026-12-21
 quorate archive verify file:///mnt/archive --point=42-5f1c09a2
 quorate config check /etc/quorate/quorate.yml
+quorate secrets create --dir=/etc/quorate tokens peer-tls
+quorate secrets create --kubernetes=quorate tokens
 quorate completion bash
 quorate version
 

@@ -34,6 +34,11 @@ func serve(ctx context.Context, settings *config.Live, hangups <-chan os.Signal,
 	for _, warning := range settings.Current().Doubts() {
 		logger.Warn("setting may not be read as it is meant", "reason", warning)
 	}
+	if current := settings.Current(); current.Access.CreateTokens {
+		if err := createTokens(ctx, current.DataDir, logger); err != nil {
+			return fmt.Errorf("start: %w", err)
+		}
+	}
 	for {
 		err := runNode(ctx, settings, hangups, p, logger, processors)
 		if !errors.Is(err, node.ErrRestart) || ctx.Err() != nil {

@@ -47,7 +47,7 @@ type testServer struct {
 }
 
 // startServer starts a server on free ports and waits until it listens.
-func startServer(t *testing.T) testServer {
+func startServer(t *testing.T, args ...string) testServer {
 	t.Helper()
 	restoreGOMAXPROCS(t)
 	ctx, stop := context.WithCancel(t.Context())
@@ -55,9 +55,9 @@ func startServer(t *testing.T) testServer {
 	var stderr output
 	ended := make(chan error, 1)
 	go func() {
-		ended <- run(ctx, []string{
+		ended <- run(ctx, append([]string{
 			"--data.dir=" + t.TempDir() + "/data", "--http.listen=127.0.0.1:0", "--admin.listen=127.0.0.1:0", "--peer.listen=127.0.0.1:0", "--log.format=json",
-		}, io.Discard, &stderr, exitInTest)
+		}, args...), io.Discard, &stderr, exitInTest)
 	}()
 
 	var address string

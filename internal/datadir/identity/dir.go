@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -19,18 +20,28 @@ import (
 const (
 	RaftDir = "raft" // owned by raftset
 	MetaDir = "meta" // owned by metasvc: the copy of the map
+	// tokensDir is owned by package secrets. It may be older than the identity.
+	tokensDir = "tokens"
 )
+
+// MakeDir creates the data directory, unless it exists.
+func MakeDir(dir string) error {
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && strings.IndexAny(dir, "~$") == 0 {
+		// Shells do not expand ~ in --data.dir=~/x. The server would create a directory
+		// with that name wherever it starts.
+		return fmt.Errorf("data directory %s is new, and neither ~ nor variables are expanded: write the whole path, or ./%s if that is its name", dir, dir)
+	}
+	if err := durable.MkdirAll(dir); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	return nil
+}
 
 // OpenDir locks the data directory, and reads its identity or creates one. The caller closes a
 // lock that is not nil, also after an error.
 func OpenDir(dir, name string) (*Lock, Identity, error) {
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && strings.IndexAny(dir, "~$") == 0 {
-		// Shells do not expand ~ in --data.dir=~/x. The server would create a directory
-		// with that name wherever it starts.
-		return nil, Identity{}, fmt.Errorf("data directory %s is new, and neither ~ nor variables are expanded: write the whole path, or ./%s if that is its name", dir, dir)
-	}
-	if err := durable.MkdirAll(dir); err != nil {
-		return nil, Identity{}, fmt.Errorf("data directory: %w", err)
+	if err := MakeDir(dir); err != nil {
+		return nil, Identity{}, err
 	}
 	lock, err := lockDir(dir)
 	if err != nil {
@@ -84,7 +95,7 @@ func mintIdentity(dir, name string) (Identity, error) {
 	}
 	for _, e := range entries {
 		// An interrupted first start leaves the temporary file, which is overwritten.
-		if e.Name() != lockName && e.Name() != FileName+".tmp" {
+		if !slices.Contains([]string{lockName, FileName + ".tmp", tokensDir}, e.Name()) {
 			return Identity{}, fmt.Errorf("data directory %s has no identity file but holds %q: it is not empty, and not this node's", dir, e.Name())
 		}
 	}

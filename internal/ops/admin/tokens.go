@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"net/http"
 	"slices"
@@ -16,9 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/tenant/access"
 	"github.com/quorate/quorate/metasvc"
 )
-
-// secretBytes is the number of random bytes in a token's secret.
-const secretBytes = 32
 
 // Token is an access token, without its secret.
 type Token struct {
@@ -123,9 +118,7 @@ func (a *tokenAPI) createConfinedToken(r *http.Request) (any, error) {
 
 // create stores a token and returns it with its secret, which is not stored.
 func (a *tokenAPI) create(ctx context.Context, spec metasvc.TokenSpec) (any, error) {
-	random := make([]byte, secretBytes)
-	_, _ = rand.Read(random) // it never fails
-	secret := access.SecretPrefix + base64.RawURLEncoding.EncodeToString(random)
+	secret := access.NewSecret()
 	if _, err := a.client.CreateToken(ctx, spec, metasvc.HashToken(secret)); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -19,6 +20,8 @@ import (
 const SecretPrefix = "qrt_"
 
 const (
+	// secretBytes is the number of random bytes in a new secret.
+	secretBytes = 32
 	// minSecretChars is the minimum length of a secret after its prefix. Nothing slows down guesses.
 	minSecretChars = 20
 	// maxFileBytes is the maximum size of a file with tokens, as of a Secret in Kubernetes.
@@ -27,6 +30,13 @@ const (
 
 // notInSecret matches a character that a bearer token cannot have (RFC 6750, section 2.1).
 var notInSecret = regexp.MustCompile(`[^A-Za-z0-9._~+/=-]`)
+
+// NewSecret returns a random secret.
+func NewSecret() string {
+	random := make([]byte, secretBytes)
+	_, _ = rand.Read(random) // it never fails
+	return SecretPrefix + base64.RawURLEncoding.EncodeToString(random)
+}
 
 // ParseSecret returns a secret without the white space around it. The error does not quote the text.
 func ParseSecret(text string) (string, error) {
