@@ -19,6 +19,22 @@ func buildQuorate(t *testing.T) string {
 	return path
 }
 
+// lastRelease is the commit from which users upgrade.
+const lastRelease = "a321674"
+
+// buildLastRelease returns the path of that release's server. It needs the repository's history.
+func buildLastRelease(t *testing.T) string {
+	t.Helper()
+	if path := os.Getenv("QUORATE_RELEASED_BINARY"); path != "" {
+		return path
+	}
+	dir := t.TempDir()
+	build(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), lastRelease)
+	build(t, dir, "tar", "-xf", "source.tar")
+	build(t, dir, "go", "build", "-o", "released", "./cmd/quorate")
+	return filepath.Join(dir, "released")
+}
+
 // buildPrometheus returns the paths of the real Prometheus' binaries. A first
 // build takes minutes.
 func buildPrometheus(t *testing.T) (prometheus, promtool string) {

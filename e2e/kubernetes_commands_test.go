@@ -17,6 +17,8 @@ import (
 const (
 	chartDir      = "../packaging/helm/quorate"
 	scaleInScript = "../packaging/kubernetes/scale-in.sh"
+	// withAdminToken is an option of curl.
+	withAdminToken = ` --oauth2-bearer "$(kubectl get secret quorate-tokens -o 'go-template={{.data.admin | base64decode}}')" `
 )
 
 // try runs a user's command in a shell, while the pods run.

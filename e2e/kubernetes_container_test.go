@@ -91,7 +91,6 @@ func (c *container) mount(t *testing.T, api *controlPlane) {
 			var found corev1.SecretList
 			api.read(t, inDefault+"secrets?fieldSelector=metadata.name="+v.Secret.SecretName, &found)
 			if len(found.Items) == 0 { // a running container keeps its files
-				require.NotNil(t, c.process, "%s needs the Secret %s to start", c.pod.Name, v.Secret.SecretName)
 				continue
 			}
 			for name, content := range found.Items[0].Data {

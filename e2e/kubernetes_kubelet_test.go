@@ -37,6 +37,7 @@ type kubelet struct {
 
 	starts      int // of containers
 	maxStopping int // the most pods that were terminating together
+	fewestReady int // endpoints of the Service for clients, since a test has set it
 }
 
 // kubectlWithExec runs `kubectl [-n NAMESPACE] exec POD -- COMMAND` itself, because that needs a real kubelet.
@@ -99,6 +100,8 @@ func (k *kubelet) sync(t *testing.T) {
 	for _, pod := range pods.Items {
 		switch c := k.containers[pod.Name]; {
 		case pod.Spec.NodeName == "":
+		case isOfJob(pod):
+			k.syncJobPod(t, pod)
 		case pod.DeletionTimestamp != nil:
 			stopping++
 			if c != nil && time.Now().After(pod.DeletionTimestamp.Time) {
@@ -111,6 +114,7 @@ func (k *kubelet) sync(t *testing.T) {
 				require.NoError(t, err)
 			}
 		case k.outage && k.images[pod.Spec.Containers[0].Image] == "": // the pod stays pending
+		case c == nil && k.lacksSecret(t, pod): // so does this one
 		case c == nil:
 			k.start(t, pod)
 		case k.outage && !c.lost && c.hasExited():
@@ -228,6 +232,7 @@ func (k *kubelet) publishEndpoints(t *testing.T) {
 		}
 	}
 	k.endpoints.Store(&endpoints)
+	k.fewestReady = min(k.fewestReady, len(endpoints))
 	for _, c := range k.containers {
 		require.NoError(t, os.WriteFile(c.root+"/etc/hosts.new", records, 0o644))
 		require.NoError(t, os.Rename(c.root+"/etc/hosts.new", c.root+"/etc/hosts"))

@@ -20,7 +20,7 @@ func TestKubernetesLeavesAnOutageOfAllPodsAsNotesAndRunbookSay(t *testing.T) {
 	}
 	k := startKubernetes(t)
 	k.outage = true
-	curl := "curl -sS --noproxy '*' --fail " + k.startService(t).URL
+	curl := "curl -sS --noproxy '*' --fail" + withAdminToken + k.startService(t).URL
 	const upgrade = "helm upgrade --install quorate " + chartDir + " --reset-values --set minReadySeconds=0 "
 	// correct returns Helm's notes once the update is stuck: its first pod runs, and finds no majority.
 	correct := func() string {
@@ -32,7 +32,7 @@ func TestKubernetesLeavesAnOutageOfAllPodsAsNotesAndRunbookSay(t *testing.T) {
 	}
 
 	k.run(t, upgrade+"--set image.tag=missing")
-	k.awaitOutput(t, "kubectl get pods -o name | wc -l", "3")
+	k.awaitOutput(t, "kubectl get pods -l app.kubernetes.io/name=quorate -o name | wc -l", "3")
 	check, wayOut, _ := strings.Cut(correct(), "If no pod is ready")
 	t.Log(k.run(t, kubectlLines(t, wayOut)))
 	k.awaitRollout(t, "quorate", 3)

@@ -36,7 +36,7 @@ const helmUpgrade = "helm upgrade quorate " + chartDir + " --reuse-values "
 // helmRelease is the installed chart with its clients.
 type helmRelease struct {
 	*kubelet
-	url  string // of the Service
+	url  string // of the Service, with a token that reads
 	load *load
 }
 
@@ -54,9 +54,12 @@ func TestKubernetesLosesNoSampleInTheLifeOfARelease(t *testing.T) {
 	require.Contains(t, notes, "- url: http://quorate.default.svc:9240/api/v1/write")
 	k.awaitRollout(t, "quorate", 3)
 
-	service := k.startService(t)
-	prometheus := newPrometheus(t, prometheusConfig{Quorate: service.Listener.Addr().String(), Template: selfScrapeYAML})
-	r := helmRelease{k, service.URL, newLiveLoad([]string{service.URL + "/api/v1/write"}, 2, "anonymous").retrying()}
+	// The tokens must stay valid through all steps.
+	service, writer, reader := k.startService(t).Listener.Addr().String(), k.userOf(t, "prometheus"), k.userOf(t, "grafana")
+	k.rejects(t, "curl -sS --noproxy '*' --fail "+service+"/api/v1/import/prometheus --data-binary 'stranger 1'", "error: 401")
+	k.run(t, "curl -sS --noproxy '*' --fail http://"+writer+k.containers["quorate-0"].address+":9240/metrics")
+	prometheus := newPrometheus(t, prometheusConfig{Quorate: writer + service, Template: selfScrapeYAML})
+	r := helmRelease{k, "http://" + reader + service, newLiveLoad([]string{"http://" + writer + service + "/api/v1/write"}, 2, "anonymous").retrying()}
 	r.load.only = "load"
 	for _, w := range r.load.writers {
 		w.patient = true
@@ -84,7 +87,7 @@ func TestKubernetesLosesNoSampleInTheLifeOfARelease(t *testing.T) {
 	}
 	require.NotZero(t, samples)
 	for name, c := range k.containers {
-		require.Empty(t, differentSamples(want, read("http://"+c.address+":9240")), name)
+		require.Empty(t, differentSamples(want, read("http://"+reader+c.address+":9240")), name)
 	}
 	t.Logf("each of %d pods returns all %d samples of Prometheus", len(k.containers), samples)
 }
@@ -168,7 +171,7 @@ func (r helmRelease) replaceZone(t *testing.T) {
 	require.Len(t, lost, 2)
 	r.awaitWrite(t)
 	r.awaitOutput(t, "kubectl get pdb quorate -o 'jsonpath=[{.status.disruptionsAllowed}]'", "[0]")
-	found := r.load.check(t, "http://"+r.containers["quorate-1"].address+":9240")
+	found := r.load.check(t, "http://"+r.userOf(t, "grafana")+r.containers["quorate-1"].address+":9240")
 	found.report(t)
 
 	for _, pod := range lost {

@@ -26,17 +26,33 @@ func TestKubernetesUpgradesTheReleasedManifests(t *testing.T) {
 	k.awaitRollout(t, "quorate", 3)
 	curl := "curl -sS --noproxy '*' --fail " + k.startService(t).URL
 	k.awaitOutput(t, curl+"/api/v1/import/prometheus --data-binary 'before 7' && echo written", "written")
-	k.run(t, "kubectl apply -k ../packaging/kubernetes")
-	k.run(t, "kubectl patch statefulset/quorate -p 'spec: {minReadySeconds: 0}'") // only to save time
+	const apply = "kubectl apply -k ~/kubernetes"
+	k.run(t, `cp -r ../packaging/kubernetes ~/ && sed -i 's/minReadySeconds: .*/minReadySeconds: 0/' ~/kubernetes/cluster.yaml`) // only to save time
+
+	// Without the steps of the manual, the update stops at its first pod, and no sender gets a 401.
+	k.run(t, apply)
+	k.awaitOutput(t, "kubectl get statefulset/quorate -o 'jsonpath=[{.status.updatedReplicas}]'", "[1]")
+	k.awaitOutput(t, "curl -s --noproxy '*' -w '[%{http_code}]' $(kubectl get pod quorate-2 -o 'jsonpath={.status.podIP}'):9240/-/ready", "[503]")
+	k.rejects(t, "kubectl rollout status statefulset/quorate --timeout=20s", "timed out")
+	require.Len(t, *k.endpoints.Load(), 2)
+	k.run(t, curl+"/api/v1/import/prometheus --data-binary 'meanwhile 1'")
+
+	k.outage = true
+	k.run(t, `sed -i 's/required: true/required: false/; s/allow_insecure: false/allow_insecure: true/; s/^peer:/&\n  allow_plaintext: true/' ~/kubernetes/quorate.yml`)
+	k.run(t, apply+" && kubectl delete pod quorate-2 --grace-period=10 --wait=false")
 	k.awaitRollout(t, "quorate", 3)
+	k.outage = false
+	k.run(t, "cp ../packaging/kubernetes/quorate.yml ~/kubernetes/ && "+apply)
+	k.awaitRollout(t, "quorate", 3)
+	k.rejects(t, curl+"/api/v1/labels", "error: 401")
 	k.awaitOutput(t, ctlIn("quorate-0", "nodes list -o json | jq -c 'map(.zone) | sort'"), `["zone-0","zone-1","zone-2"]`)
 
 	k.run(t, "kubectl scale statefulset/quorate --replicas=6")
-	k.rejects(t, "kubectl apply -k ../packaging/kubernetes", "replicas is 3, but 6 pods hold data")
-	k.run(t, "cp -r ../packaging/kubernetes ~/ && sed -i 's/count: 3/count: 6/' ~/kubernetes/kustomization.yaml && kubectl apply -k ~/kubernetes")
+	k.rejects(t, apply, "replicas is 3, but 6 pods hold data")
+	k.run(t, "sed -i 's/count: 3/count: 6/' ~/kubernetes/kustomization.yaml && "+apply)
 	k.awaitRollout(t, "quorate", 6)
 	require.Equal(t, 1, k.maxStopping)
-	k.awaitOutput(t, curl+"/api/v1/query -d 'query=last_over_time(before[1h])'", `,"7"]`)
+	k.awaitOutput(t, curl+"/api/v1/query -d 'query=last_over_time(before[1h])'"+withAdminToken, `,"7"]`)
 	k.run(t, "kubectl scale statefulset/quorate --replicas=0 --dry-run=server")
 }
 
@@ -77,6 +93,26 @@ func TestKubernetesInstallsSixPodsAtOnce(t *testing.T) {
 	k.run(t, "helm install quorate "+chartDir+" --set replicas=6")
 	k.awaitRollout(t, "quorate", 6)
 	require.EqualValues(t, "IfNotPresent", k.containers["quorate-0"].spec().ImagePullPolicy, "a loaded image needs no registry")
+}
+
+// Argo CD renders the chart without the cluster, and applies the result.
+func TestKubernetesKeepsItsSecretsUnderHelmTemplate(t *testing.T) {
+	if !inParallelNetwork(t) {
+		return
+	}
+	k := startKubernetes(t)
+	k.images["quorate:other"] = buildQuorate(t)
+	sync := func(values string) (secrets string) {
+		k.run(t, "helm template quorate "+chartDir+" --set replicationFactor=1"+values+" | kubectl apply -f -")
+		k.run(t, "kubectl wait --for=condition=complete --timeout=5m jobs --all")
+		k.awaitRollout(t, "quorate", 1)
+		return k.run(t, "kubectl get secrets quorate-tokens quorate-peer-tls -o json | jq '.items[].data' | sha256sum")
+	}
+	first := sync("")
+	require.Equal(t, first, sync(""))
+	require.Equal(t, 1, k.starts, "a sync without changes restarts no pod")
+	require.Equal(t, first, sync(",image.tag=other"))
+	k.rejects(t, "kubectl get secret quorate-tokens --as=system:serviceaccount:default:quorate-secrets", "Forbidden")
 }
 
 func TestKubernetesManifestsLeaveTheUserToOpenShift(t *testing.T) {

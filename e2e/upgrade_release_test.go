@@ -3,27 +3,9 @@
 package e2e
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 )
-
-// lastRelease is the commit from which users upgrade.
-const lastRelease = "a321674"
-
-// buildLastRelease returns the path of that release's server. It needs the repository's history.
-func buildLastRelease(t *testing.T) string {
-	t.Helper()
-	if path := os.Getenv("QUORATE_RELEASED_BINARY"); path != "" {
-		return path
-	}
-	dir := t.TempDir()
-	build(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), lastRelease)
-	build(t, dir, "tar", "-xf", "source.tar")
-	build(t, dir, "go", "build", "-o", "released", "./cmd/quorate")
-	return filepath.Join(dir, "released")
-}
 
 // A cluster of the last release is upgraded node by node, as docs/upgrading.md says, while clients
 // write floats and histograms and read them. Each mix of versions also loses a node for a while.

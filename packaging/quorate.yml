@@ -3,11 +3,12 @@
 
 data_dir: /var/lib/quorate
 
-# Other machines reach the server only at an address of this one. That needs passwords,
-# certificates or tokens:
+# Other machines reach the server only at an address of this one. That needs tokens,
+# passwords or certificates (/usr/share/doc/quorate/access.md):
 # http:
 #   listen: 0.0.0.0:9240
-#   web_config_file: /etc/quorate/web.yml
+# access:
+#   create_tokens: true   # in /var/lib/quorate/tokens
 
 # Without a retention, a new cluster keeps all samples.
 # buckets:

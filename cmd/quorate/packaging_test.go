@@ -236,7 +236,8 @@ func TestThePodsFitTheServer(t *testing.T) {
 	for _, m := range pod.Mounts {
 		mounts = append(mounts, m.Path)
 	}
-	if want := []string{settings.DataDir, "/etc/quorate", "/tmp", settings.Ruler.Directory + "/quorate-rules"}; !slices.Equal(mounts, want) {
+	if want := []string{settings.DataDir, "/etc/quorate", "/tmp", settings.Ruler.Directory + "/quorate-rules",
+		filepath.Dir(settings.Peer.CertFile), filepath.Dir(settings.Access.TokensFile)}; !slices.Equal(mounts, want) {
 		t.Errorf("the pod mounts %q, want %q", mounts, want)
 	}
 
@@ -282,5 +283,21 @@ func TestTheProbesOfThePodsAreAnswered(t *testing.T) {
 	}
 	if err := s.stop(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestWhatListensOnANetworkIsClosed(t *testing.T) {
+	variables := func(string) (string, bool) { return "node-1", true }
+	for file, isCluster := range map[string]bool{"container/quorate.yml": false, "compose/quorate.yml": true, "kubernetes/quorate.yml": true} {
+		settings, err := config.LoadExpanded(filepath.Join(packaging, file), variables)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !settings.Access.Required || settings.HTTP.AllowInsecure {
+			t.Errorf("%s requires no tokens", file)
+		}
+		if peer := settings.Peer; peer.AllowInsecure || peer.AllowPlaintext || isCluster && peer.CertFile == "" {
+			t.Errorf("%s allows plaintext between nodes", file)
+		}
 	}
 }

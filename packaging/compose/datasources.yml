@@ -13,4 +13,5 @@ datasources:
   type: prometheus
   access: proxy
   url: http://quorate:9240
-  jsonData: {httpMethod: POST, timeInterval: 15s}
+  jsonData: {httpMethod: POST, timeInterval: 15s, httpHeaderName1: Authorization}
+  secureJsonData: {httpHeaderValue1: "Bearer $__file{/secrets/tokens/grafana}"}

@@ -157,6 +157,10 @@ spec:
           mountPath: /tmp
         - name: rules-0
           mountPath: "/etc/quorate-rules/quorate-rules"
+        - name: peer-tls
+          mountPath: /etc/quorate-peer-tls
+        - name: tokens
+          mountPath: /etc/quorate-tokens
       volumes:
       - name: tmp
         emptyDir: {}
@@ -167,6 +171,14 @@ spec:
         configMap:
           name: "quorate-rules"
           optional: true   # a node must start without its rules
+      - name: peer-tls
+        secret:
+          secretName: "quorate-peer-tls"
+          defaultMode: 288   # 0440: root, and the server by fsGroup
+      - name: tokens
+        secret:
+          secretName: "quorate-tokens"
+          defaultMode: 288   # 0440: root, and the server by fsGroup
   volumeClaimTemplates:
   - metadata:
       name: data

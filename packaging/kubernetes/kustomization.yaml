@@ -1,8 +1,10 @@
 # kubectl apply -k .
+# Over a cluster without tokens, first read "Close an open cluster" in docs/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - cluster.yaml
+- secrets.yaml # creates the tokens, in the Secret quorate-tokens
 - guard.yaml   # needs cluster-wide rights
 # Begin with three pods, and scale out here. Run scale-in.sh before you lower the count.
 replicas:

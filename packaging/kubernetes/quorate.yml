@@ -2,9 +2,11 @@
 data_dir: /var/lib/quorate
 http:
   listen: ":9240"
-  allow_insecure: true   # without tokens, every pod may read and write
+  allow_insecure: false
 peer:
-  allow_insecure: true   # the network policy admits only the cluster's own pods
+  cert_file: /etc/quorate-peer-tls/tls.crt
+  key_file: /etc/quorate-peer-tls/tls.key
+  ca_file: /etc/quorate-peer-tls/ca.crt
 cluster:
   # The first name stands for all pods that have an address. The others keep added pods from
   # founding a second cluster while the first pods have none.
@@ -18,6 +20,9 @@ buckets:
   replicas: 3
 ruler:
   directory: /etc/quorate-rules
+access:
+  required: true
+  tokens_file: /etc/quorate-tokens/tokens.yml
 # Backups and cold days (docs/backup.md). This file becomes a ConfigMap, so never put keys here:
 # archive.yaml mounts them from a Secret.
 # archive:

@@ -29,9 +29,12 @@ renders() {
 helm lint --strict --quiet "$chart"
 helm lint --strict --quiet "$chart" --values=e2e/testdata/all-values.yaml
 openshift=--api-versions=security.openshift.io/v1
+renders 'allow_.*|required|cert_file' 'allow_insecure: false cert_file: /etc/quorate-peer-tls/tls.crt required: true'
+renders secretName 'secretName: quorate-tokens' --set=config.peer.allow_insecure=true
+[ "$(helm template quorate "$chart")" = "$(helm template quorate "$chart")" ] || fail 'the chart gives something else each time'
 renders 'runAs.*|fsGroup' 'runAsNonRoot: true' $openshift --values=e2e/testdata/all-values.yaml
-renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 1000680000 fsGroup: 0' $openshift --set-json='podSecurityContext={"runAsUser":1000680000,"fsGroup":0}'
-renders 'image.*' 'image: quorate:latest imagePullPolicy: Never' --set=image.tag=latest,image.pullPolicy=Never
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 1000680000 fsGroup: 0 runAsNonRoot: true fsGroup: 0 runAsUser: 1000680000' $openshift --set-json='podSecurityContext={"runAsUser":1000680000,"fsGroup":0}'
+renders 'image.*' 'image: quorate:latest imagePullPolicy: Never image: quorate:latest imagePullPolicy: Never' --set=image.tag=latest,image.pullPolicy=Never
 renders 'azure.*' 'azure.workload.identity/client-id: archive azure.workload.identity/use: true' --values=e2e/testdata/all-values.yaml
 rejects retension=1y retension
 helm template quorate "$chart" --set=retention=forever --set='tenantsFile.tenants.acme.retention_filters[0]=up:forever' >/dev/null
@@ -51,22 +54,49 @@ rejects storage.size=50GB size
 rejects replicas=1 'set replicationFactor: 1'
 rejects config.buckets.retention=1y 'the value retention'
 rejects config.data_dir=/tmp config.data_dir
-rejects ingress.host=example.com tokens.secret
+rejects ingress.host=example.com,config.access.required=false 'everyone read and write'
 rejects config.multi_tenancy.enabled=true,grafana.dataSource=true 'names the tenant'
 rejects 'config.multi_tenancy.enabled=true,rules.configMaps[0].name=team' 'team needs a tenant'
 
-# Without a cluster, lookup finds nothing. So this copy of the chart gets an installation with all Secrets from a file.
-helm template quorate "$chart" --set=tokens.secret=a,tls.peerSecret=b,tls.httpSecret=c --show-only=templates/statefulset.yaml >"$tmp/installed.yaml"
-mv "$tmp/installed.yaml" "$chart/"
-sed 's/lookup .* | toJson/.Files.Get "installed.yaml" | fromYaml | toJson/' packaging/helm/quorate/templates/_size.tpl >"$chart/templates/_size.tpl"
+# Without a cluster, lookup finds nothing. So this copy of the chart finds an installation in files.
+sed -E 's/lookup "[^"]+" "([A-Za-z]+)" [^|]+/.Files.Get "\1.yaml" | fromYaml /' packaging/helm/quorate/templates/_size.tpl >"$chart/templates/_size.tpl"
+
+# install VALUES [STATUS] replaces that installation.
+install() {
+	rm -f "$chart"/{StatefulSet,ConfigMap}.yaml
+	helm template quorate "$chart" --set="$1" --show-only=templates/statefulset.yaml >"$tmp/StatefulSet.yaml"
+	helm template quorate "$chart" --set="$1" --show-only=templates/settings.yaml >"$tmp/ConfigMap.yaml"
+	echo "status: {${2-replicas: 3, updatedReplicas: 3}}" >>"$tmp/StatefulSet.yaml"
+	mv "$tmp"/{StatefulSet,ConfigMap}.yaml "$chart/"
+}
+
+accepts() { helm template quorate "$chart" --set="$1" >/dev/null; }
+
+secrets=tokens.secret=a,tls.peerSecret=b,tls.httpSecret=c
+install $secrets ''
 rejects tokens.secret=,tls.peerSecret=b,tls.httpSecret=c 'tokens.secret is empty'
 rejects tokens.secret=a,tls.peerSecret=,tls.httpSecret=c 'tls.peerSecret is empty'
 rejects tokens.secret=a,tls.peerSecret=b,tls.httpSecret= 'tls.httpSecret is empty'
-helm template quorate "$chart" --set=config.access.required=false,config.peer.allow_insecure=true,config.http.allow_insecure=true >/dev/null
-secrets=--set=tokens.secret=a,tls.peerSecret=b,tls.httpSecret=c
-renders 'runAs.*|fsGroup' 'runAsNonRoot: true' $openshift $secrets # OpenShift has rejected the installed pods
-echo 'status: {replicas: 3}' >>"$chart/installed.yaml"
-renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 65532 runAsGroup: 65532 fsGroup: 65532' $openshift $secrets
+accepts config.access.required=false,config.peer.allow_insecure=true,config.http.allow_insecure=true
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true' $openshift --set=$secrets # OpenShift has rejected the installed pods
+install $secrets
+renders 'runAs.*|fsGroup' 'runAsNonRoot: true runAsUser: 65532 runAsGroup: 65532 fsGroup: 65532' $openshift --set=$secrets
+
+open=config.access.required=false,config.peer.allow_insecure=true
+closing=config.access.required=false,config.peer.allow_plaintext=true
+install $open
+accepts $open
+rejects retention=1y 'requires no tokens yet'
+rejects config.access.required=false 'the nodes speak plaintext'
+accepts $closing
+install $closing 'replicas: 3, updatedReplicas: 2'
+rejects config.access.required=true 'no certificate yet'
+install $closing
+rejects retention=1y 'requires no tokens yet'
+accepts config.access.required=true
+install config.access.required=true
+accepts retention=1y
+rejects $open 'the nodes speak tls'
 
 for dashboard in dashboards/*.json; do
 	[ -e "$chart/files/${dashboard##*/}" ] || fail "packaging/helm/quorate/files lacks a link to $dashboard"

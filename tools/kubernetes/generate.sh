@@ -23,6 +23,8 @@ render() {
 }
 
 render services rules statefulset disruptionbudget networkpolicy >"$1/cluster.yaml"
+# Kustomize cannot rename the Job for a new image, so it is removed when it is done.
+render secrets | sed -E -e 's/(quorate-secrets)-[0-9a-f]+$/\1/' -e 's/^  backoffLimit:.*/&\n  ttlSecondsAfterFinished: 10/' >"$1/secrets.yaml"
 render guard >"$1/guard.yaml"
 render settings | sed -e '1,/quorate.yml: |/d' -e 's/^    //' >"$1/quorate.yml"
 cat >>"$1/quorate.yml" <<'END'

@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+const fetchComposeToken = "TOKEN=$(docker compose cp node-2:/secrets/tokens/admin - | tar -xO)"
+
 // useCompose has the real Compose start the nodes and Prometheus. The system reaches no registry,
 // so Prometheus' image is made of its binary, and Grafana does not run.
 func useCompose(t *testing.T, s system) {
@@ -27,8 +29,8 @@ func useCompose(t *testing.T, s system) {
 	compose(up + awaitHealthy)
 	s.awaitSeries(t, "9260", `count(quorate_build_info{version="`+version(t)+`"}) == 3`)
 	s.shell(t, "curl -sf http://127.0.0.1:9090/api/v1/rules | grep -o Quorate")
-	write, query := firstLines(t)
-	s.shell(t, write)
+	write, query := firstLinesWithToken(t, fetchComposeToken)
+	compose(write)
 
 	// Prometheus reports the stop through the other nodes.
 	compose(documented(t, "docker compose stop node-1"))
@@ -72,5 +74,5 @@ func checkServices(t *testing.T, s system, config string) map[string]service {
 // awaitSeries waits until a query at a published port has a result.
 func (s system) awaitSeries(t *testing.T, port, query string) {
 	t.Helper()
-	s.shell(t, "export query='"+query+"'"+until(`curl -sf http://127.0.0.1:`+port+`/api/v1/query --data-urlencode "query=$query" | jq -e ".data.result[0].value[1]" | grep "[0-9]"`))
+	s.shell(t, "cd packaging/compose\n"+fetchComposeToken+"\nexport TOKEN query='"+query+"'"+until(`curl -sf -u "any:$TOKEN" http://127.0.0.1:`+port+`/api/v1/query --data-urlencode "query=$query" | jq -e ".data.result[0].value[1]" | grep "[0-9]"`))
 }

@@ -18,7 +18,7 @@ func useImage(t *testing.T, s system) {
 	image := "quorate:" + version(t)
 	start := documented(t, "docker run -d --name quorate -p 127.0.0.1:9240:9240 -v quorate:/var/lib/quorate "+image)
 	awaitReady := until(documented(t, "docker exec quorate quorate ctl ready"))
-	write, query := firstLines(t)
+	write, query := firstLinesWithToken(t, "TOKEN=$(docker cp quorate:/var/lib/quorate/tokens/admin - | tar -xO)")
 	s.shell(t, loadImage(t)+"\n"+start+awaitReady+write+"\n"+query)
 	checkVersion(t, s.shell(t, "docker exec quorate quorate --version"))
 	if roots := s.shell(t, "docker cp quorate:/etc/ssl/certs/ca-certificates.crt - | tar -xO"); !x509.NewCertPool().AppendCertsFromPEM([]byte(roots)) {

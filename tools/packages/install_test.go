@@ -134,3 +134,13 @@ func firstLines(t *testing.T) (write, query string) {
 	write, query, _ = strings.Cut(strings.TrimSpace(blocks[1][1]), "\n")
 	return write, query + ` | grep -F '"value":['`
 }
+
+// firstLinesWithToken is firstLines for a server that requires tokens. fetch is the manual's command
+// that sets TOKEN. The write also fails if the server answers without a token.
+func firstLinesWithToken(t *testing.T, fetch string) (write, query string) {
+	t.Helper()
+	write, query = firstLines(t)
+	const rejected = "test $(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:9240/api/v1/labels) = 401\n"
+	curl := documented(t, fetch) + "\n" + documented(t, `curl -u "any:$TOKEN"`)
+	return rejected + strings.Replace(write, "curl", curl, 1), strings.Replace(query, "curl", curl, 1)
+}

@@ -15,9 +15,11 @@ import (
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/util/yaml"
@@ -35,7 +37,9 @@ type cluster struct {
 func render(t *testing.T) cluster {
 	t.Helper()
 	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{admissionv1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme, policyv1.AddToScheme} {
+	for _, add := range []func(*runtime.Scheme) error{
+		admissionv1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme, policyv1.AddToScheme, rbacv1.AddToScheme,
+	} {
 		if err := add(scheme); err != nil {
 			t.Fatal(err)
 		}
@@ -87,8 +91,9 @@ type pod struct {
 // The user of the image, to whom fsGroup gives the volume.
 const user = 65532
 
-// newPod makes a pod, which is not started yet, on a bridge in the namespace hub.
-func newPod(t *testing.T, c cluster, hub string, ordinal int) *pod {
+// newPod makes a pod, which is not started yet, on a bridge in the namespace hub. secrets has a
+// directory for each of its Secrets.
+func newPod(t *testing.T, c cluster, hub, secrets string, ordinal int) *pod {
 	t.Helper()
 	p := &pod{
 		name: fmt.Sprintf("%s-%d", c.nodes.Name, ordinal), namespace: fmt.Sprintf("%s-%d", hub, ordinal), root: t.TempDir(),
@@ -109,6 +114,9 @@ func newPod(t *testing.T, c cluster, hub string, ordinal int) *pod {
 			if err := os.Chown(p.root+m.MountPath, user, user); err != nil {
 				t.Fatal(err)
 			}
+		}
+		if m.Name == "tokens" || m.Name == "peer-tls" {
+			run(t, "sh", "-c", fmt.Sprintf(`install -m 440 -g %d "$0"/* "$1"`, user), filepath.Join(secrets, m.Name), p.root+m.MountPath)
 		}
 		if m.Name != "config" {
 			continue
@@ -176,6 +184,7 @@ func (p *pod) stop(t *testing.T) {
 func (p *pod) get(t *testing.T, path string, options ...string) (string, error) {
 	t.Helper()
 	args := append([]string{"netns", "exec", p.namespace, "curl", "-sS", "--fail-with-body", "--max-time", "20"}, options...)
+	args = append(args, "--oauth2-bearer", run(t, "cat", p.root+"/etc/quorate-tokens/admin"))
 	args = append(args, fmt.Sprintf("http://%s:%d%s", p.address, p.container.Ports[0].ContainerPort, path))
 	out, err := exec.CommandContext(t.Context(), "ip", args...).CombinedOutput()
 	if err != nil {
@@ -212,10 +221,12 @@ func TestTheManifestsMakeAClusterThatSurvivesARollingUpdate(t *testing.T) {
 	addNamespace(t, hub)
 	run(t, "ip", "-n", hub, "link", "add", "bridge", "type", "bridge")
 	run(t, "ip", "-n", hub, "link", "set", "bridge", "up")
+	secrets := t.TempDir() // there is no API server for the Job
+	run(t, filepath.Join(built(t), "container", "amd64", "quorate"), "secrets", "create", "--dir="+secrets, "tokens", "peer-tls")
 	var pods []*pod
 	var addresses []string
 	for i := range int(*c.nodes.Spec.Replicas) {
-		pods = append(pods, newPod(t, c, hub, i))
+		pods = append(pods, newPod(t, c, hub, secrets, i))
 		addresses = append(addresses, fmt.Sprintf("10.0.0.%d", 10+i))
 	}
 	publish(t, c.peers.Name, pods, addresses)

@@ -39,13 +39,14 @@ rules:
   tenant: ""            # of files
   configMaps: []        # your own: [{name: team-rules, tenant: acme}]
 
+# Every request needs a token, unless config.access.required is false.
 tokens:
-  secret: ""            # a Secret with tokens.yml; requests then need a token
+  secret: ""            # your own Secret with tokens.yml; without it, a Job creates NAME-tokens
 
 # Secrets with tls.crt, tls.key and ca.crt.
 tls:
   httpSecret: ""        # for clients; the certificate names SERVICE.NAMESPACE.svc
-  peerSecret: ""        # between nodes; the certificate names every pod
+  peerSecret: ""        # between nodes; the certificate names every pod. Without it, a Job creates NAME-peer-tls
 
 archive:
   url: ""               # s3://my-bucket/quorate

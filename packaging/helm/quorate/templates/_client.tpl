@@ -1,10 +1,11 @@
 {{/* The token and the authority for a Prometheus of the operator, which scrapes or writes. */}}
-{{- define "quorate.client" -}}
-{{- with .Values.tokens.secret }}
+{{- define "quorate.authorization" -}}
 authorization:
-  credentials: {name: {{ quote . }}, key: prometheus}
+  credentials: {name: {{ include "quorate.tokensSecret" . | quote }}, key: prometheus}
 {{- end }}
-{{- with .Values.tls.httpSecret }}
+
+{{- define "quorate.tlsConfig" -}}
+{{- with .Values.tls.httpSecret -}}
 tlsConfig:
   serverName: {{ include "quorate.host" $ }}
   ca:

@@ -13,18 +13,16 @@
 data_dir: /var/lib/quorate
 http:
   listen: ":9240"
-  allow_insecure: true   # without tokens, every pod may read and write
+  allow_insecure: {{ not (include "quorate.requiresTokens" .) }}
   {{- if .Values.tls.httpSecret }}
   web_config_file: /etc/quorate/web.yml
   {{- end }}
+{{- if include "quorate.peerSecret" . }}
 peer:
-  {{- if .Values.tls.peerSecret }}
   cert_file: /etc/quorate-peer-tls/tls.crt
   key_file: /etc/quorate-peer-tls/tls.key
   ca_file: /etc/quorate-peer-tls/ca.crt
-  {{- else }}
-  allow_insecure: true   # the network policy admits only the cluster's own pods
-  {{- end }}
+{{- end }}
 cluster:
   # The first name stands for all pods that have an address. The others keep added pods from
   # founding a second cluster while the first pods have none.
@@ -45,11 +43,9 @@ ruler:
 multi_tenancy:
   tenants_file: /etc/quorate/tenants.yml
 {{- end }}
-{{- if .Values.tokens.secret }}
 access:
   required: true
   tokens_file: /etc/quorate-tokens/tokens.yml
-{{- end }}
 {{- if or .Values.archive.url .Values.archive.secret }}
 archive:
   url: {{ .Values.archive.url | quote }}

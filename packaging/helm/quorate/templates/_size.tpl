@@ -3,6 +3,11 @@
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quorate.name" .) | toJson }}
 {{- end }}
 
+{{/* The installed quorate.yml. */}}
+{{- define "quorate.installedSettings" -}}
+{{ lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.name" .) | dig "data" "quorate.yml" "" }}
+{{- end }}
+
 {{- define "quorate.replicas" -}}
 {{ .Values.replicas | default (include "quorate.installed" . | fromJson | dig "spec" "replicas" .Values.replicationFactor) }}
 {{- end }}

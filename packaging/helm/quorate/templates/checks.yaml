@@ -80,20 +80,40 @@ Outside filters, released charts accept all but plain minutes. The server shorte
   {{- end }}
 {{- end }}
 
-{{- /* An empty variable in --set, or a forgotten values file, must not open a running cluster. */}}
+{{- /* An empty variable in --set, or a forgotten values file, must not change the Secrets of a running cluster. */}}
 {{- range dig "spec" "template" "spec" "volumes" list $installed }}
-  {{- if and (eq .name "tokens") (not $.Values.tokens.secret) (not (kindIs "bool" (dig "access" "required" "" $.Values.config))) }}
-    {{- fail "tokens.secret is empty, but the cluster requires tokens; to open it to everyone, set config.access.required: false" }}
+  {{- $secret := dig "secret" "secretName" "" . }}
+  {{- if and (eq .name "tokens") (not $.Values.tokens.secret) (ne $secret (include "quorate.tokensSecret" $)) (include "quorate.requiresTokens" $) }}
+    {{- fail (printf "tokens.secret is empty, but the clients have the tokens of %s; to do without them, set config.access.required: false" $secret) }}
   {{- end }}
-  {{- if and (eq .name "peer-tls") (not $.Values.tls.peerSecret) (not (dig "peer" "allow_insecure" false $.Values.config)) }}
-    {{- fail "tls.peerSecret is empty, but the nodes use TLS; to turn it off, set config.peer.allow_insecure: true" }}
+  {{- if and (eq .name "peer-tls") (not $.Values.tls.peerSecret) (not (has (include "quorate.peerSecret" $) (list $secret ""))) }}
+    {{- fail (printf "tls.peerSecret is empty, but the nodes trust only the authority of %s" $secret) }}
   {{- end }}
   {{- if and (eq .name "http-tls") (not $.Values.tls.httpSecret) (not (dig "http" "allow_insecure" false $.Values.config)) }}
     {{- fail "tls.httpSecret is empty, but clients use TLS; to turn it off, set config.http.allow_insecure: true" }}
   {{- end }}
 {{- end }}
 
-{{- $authenticates := dig "access" "required" .Values.tokens.secret .Values.config }}
-{{- if and .Values.ingress.host (not $authenticates) (not .Values.ingress.allowAnonymous) }}
-  {{- fail "ingress.host would let everyone read and write; set tokens.secret, or ingress.allowAnonymous: true" }}
+{{- /* An open cluster closes in two upgrades, or its senders lose samples and its nodes each other. */}}
+{{- with include "quorate.installedSettings" . | fromYaml }}
+  {{- $page := "see \"Close an open cluster\" in docs/kubernetes.md" }}
+  {{- $wasOpen := ne (dig "access" "required" false . | toString) "true" }}
+  {{- if and $wasOpen (eq (dig "access" "required" "" $.Values.config | toString) "") }}
+    {{- fail (printf "the cluster requires no tokens yet, and senders without one would drop their samples; set config.access.required: false, or true when all have one; %s" $page) }}
+  {{- end }}
+  {{- $before := include "quorate.peerProtocol" . }}
+  {{- $after := include "quorate.peerProtocol" (include "quorate.settings" $ | fromYaml) }}
+  {{- $pods := dig "status" "replicas" 0 $installed | int }}
+  {{- if and $pods (ne $before $after) (not (has "both" (list $before $after))) }}
+    {{- fail (printf "the nodes speak %s, and could not reach new ones that speak %s; first upgrade with certificates and config.peer.allow_plaintext: true; %s" $before $after $page) }}
+  {{- end }}
+  {{- $statusIsOld := lt (dig "status" "observedGeneration" 0 $installed | int) (dig "metadata" "generation" 0 $installed | int) }}
+  {{- $updating := or $statusIsOld (lt (dig "status" "updatedReplicas" 0 $installed | int) $pods) }}
+  {{- if and (eq $before "both") (eq $after "tls") $updating }}
+    {{- fail (printf "some pods may have no certificate yet; keep config.peer.allow_plaintext: true until this succeeds: kubectl rollout status statefulset/%s" $name) }}
+  {{- end }}
+{{- end }}
+
+{{- if and .Values.ingress.host (not (dig "access" "required" true .Values.config)) (not .Values.ingress.allowAnonymous) }}
+  {{- fail "ingress.host would let everyone read and write; remove config.access.required, or set ingress.allowAnonymous: true" }}
 {{- end }}

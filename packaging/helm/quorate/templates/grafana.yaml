@@ -37,19 +37,13 @@ data:
       jsonData:
         httpMethod: POST
         timeInterval: 30s   # the scrape interval of kube-prometheus-stack
-        {{- if .Values.tokens.secret }}
         httpHeaderName1: Authorization
-        {{- end }}
         {{- if .Values.tls.httpSecret }}
         tlsAuthWithCACert: true
         {{- end }}
-      {{- if or .Values.tokens.secret .Values.tls.httpSecret }}
       secureJsonData:   # from Grafana's environment
-        {{- if .Values.tokens.secret }}
         httpHeaderValue1: Bearer $QUORATE_TOKEN
-        {{- end }}
         {{- if .Values.tls.httpSecret }}
         tlsCACert: $QUORATE_CA
         {{- end }}
-      {{- end }}
 {{- end }}

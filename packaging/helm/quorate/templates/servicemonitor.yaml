@@ -19,5 +19,9 @@ spec:
     - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
     # The alerts and dashboards tell Quorate's clusters apart by this label.
     - {action: replace, replacement: {{ .Release.Namespace }}/{{ include "quorate.name" . }}, targetLabel: cluster}
-    {{- with include "quorate.client" . }}{{ trim . | nindent 4 }}{{ end }}
+    {{- /* While an open cluster gets its tokens, the old pods would reject one. */}}
+    {{- if or .Values.tokens.secret (include "quorate.requiresTokens" .) }}
+    {{- include "quorate.authorization" . | nindent 4 }}
+    {{- end }}
+    {{- with include "quorate.tlsConfig" . }}{{ nindent 4 . }}{{ end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- $secrets := dict "archive" .Values.archive.secret "tokens" .Values.tokens.secret "http-tls" .Values.tls.httpSecret "peer-tls" .Values.tls.peerSecret }}
+{{- $secrets := dict "archive" .Values.archive.secret "tokens" (include "quorate.tokensSecret" .) "http-tls" .Values.tls.httpSecret "peer-tls" (include "quorate.peerSecret" .) }}
 {{- $ownRules := dict "name" (printf "%s-rules" (include "quorate.name" .)) "tenant" .Values.rules.tenant }}
 {{- $rules := prepend .Values.rules.configMaps $ownRules }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tls.httpSecret) -}}
@@ -38,19 +38,8 @@ spec:
       {{- with include "quorate.serviceAccount" . }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-      {{- range . }}
-      - name: {{ quote . }}
-      {{- end }}
-      {{- end }}
-      {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
-      {{- if $value }}
-      {{- dict $field $value | toYaml | nindent 6 }}
-      {{- end }}
-      {{- end }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "quorate.placement" . | nindent 6 }}
       # The preStop hook takes up to 320 s of it.
       terminationGracePeriodSeconds: 380
       securityContext:
@@ -91,10 +80,7 @@ spec:
             {{ include "quorate.label" . }}
       containers:
       - name: quorate
-        image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
-        {{- with .Values.image.pullPolicy }}
-        imagePullPolicy: {{ . }}
-        {{- end }}
+        {{- include "quorate.image" . | nindent 8 }}
         args:
         - --config.file=/etc/quorate/quorate.yml
         {{- if .Values.env }}
@@ -150,11 +136,7 @@ spec:
         {{- end }}
         resources:
           {{- toYaml .Values.resources | nindent 10 }}
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities:
-            drop: [ALL]
+        {{- include "quorate.containerSecurity" . | nindent 8 }}
         volumeMounts:
         - name: data
           mountPath: /var/lib/quorate
