@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/query/plan"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
@@ -82,6 +83,7 @@ func hasWaited(ctx context.Context, since time.Time) {
 type requestKey struct{}
 
 func withRequest(ctx context.Context, r *request) context.Context {
+	ctx = workers.ForTenant(ctx, r.name)
 	return queryctx.Counted(context.WithValue(ctx, requestKey{}, r), &r.read)
 }
 

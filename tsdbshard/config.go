@@ -26,9 +26,9 @@ type Config struct {
 	// Remote returns a block from an archive, or nil if the set has none. Blocks that are missing
 	// in Dir are read through it. It may be nil.
 	Remote func(FileInfo) durable.RemoteFile
-	// LargeSorts bounds, by its capacity, how many selections of many series are sorted at a
+	// LargeSorts bounds how many selections of many series are sorted at a
 	// time. Shards may share it. Nil means no bound.
-	LargeSorts chan struct{}
+	LargeSorts *workers.Turns
 	// Workers are the processors that flushes, seals and comparisons share with queries. Nil
 	// means that they yield to nobody.
 	Workers *workers.Pool

@@ -194,7 +194,7 @@ func (r *indexReader) SortedPostings(p index.Postings) index.Postings {
 	if err != nil {
 		return index.ErrPostings(fmt.Errorf("expand postings: %w", err))
 	}
-	r.tv.view.sortInTurn(refs)
+	r.tv.view.sortInTurn(r.tv.id, refs)
 	return &sortedList{refs: refs, at: -1, r: r}
 }
 

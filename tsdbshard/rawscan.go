@@ -24,7 +24,7 @@ func (v *View) Scan(ctx context.Context, tenant quorate.TenantID, mint, maxt int
 		return storage.ErrSeriesSet(err)
 	}
 	if sorted {
-		v.sortInTurn(refs)
+		v.sortInTurn(tenant, refs)
 	}
 	return &rawSet{source: openSource{s}, refs: refs, series: rawSeries{mint: mint, maxt: maxt}}
 }
@@ -65,12 +65,13 @@ func scannerOf[S kernel.Scanner](e *kernel.Evaluation, failed error) (refs []uin
 }
 
 // sortInTurn sorts series by their labels. A large sort waits for its turn.
-func (v *View) sortInTurn(refs []uint32) {
+func (v *View) sortInTurn(tenant quorate.TenantID, refs []uint32) {
+	sort := func() { v.catalog.Sort(refs) }
 	if turns := v.shard.cfg.LargeSorts; turns != nil && len(refs) > largeSort {
-		turns <- struct{}{} // a sort waits for nothing, so its turn ends soon
-		defer func() { <-turns }()
+		turns.Do(tenant.String(), sort)
+		return
 	}
-	v.catalog.Sort(refs)
+	sort()
 }
 
 // rawSource reads the series of a rawSet.

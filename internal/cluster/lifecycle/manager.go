@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/datadir/space"
 	"github.com/quorate/quorate/internal/datadir/trash"
+	"github.com/quorate/quorate/internal/query/workers"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/raftset"
 	"github.com/quorate/quorate/tsdbshard"
@@ -93,7 +94,7 @@ func New(cfg Config) (*Manager, error) {
 		Format: func() quorate.Format { return cfg.Client.Map().Format() },
 	}
 	if cfg.LargeSorts > 0 {
-		m.shards.LargeSorts = make(chan struct{}, cfg.LargeSorts)
+		m.shards.LargeSorts = workers.NewTurns(cfg.LargeSorts)
 	}
 	if m.shards.Metrics, err = tsdbshard.NewMetrics(cfg.Registerer); err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ func newLargeLists(bytes int64) largeLists {
 
 // take waits for a turn, which the caller must end.
 func (l largeLists) take(ctx context.Context, tenant quorate.TenantID) (fairqueue.Turn, error) {
-	turn, err := l.turns.Take(ctx, fairqueue.Tenant{Name: fairqueue.NameOf(tenant), Client: slowclient.Of(ctx)})
+	turn, err := l.turns.Take(ctx, fairqueue.Tenant{Name: tenant.String(), Client: slowclient.Of(ctx)})
 	if err != nil {
 		return turn, context.Cause(ctx)
 	}

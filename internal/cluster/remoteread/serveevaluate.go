@@ -15,7 +15,6 @@ import (
 	"github.com/quorate/quorate/internal/query/kernel"
 	"github.com/quorate/quorate/internal/query/queryctx"
 	"github.com/quorate/quorate/internal/query/workers"
-	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
 // handleEvaluate evaluates plans over views that another node has pinned here. It
@@ -28,13 +27,15 @@ func (s *Server) handleEvaluate(ctx context.Context, from quorate.NodeID, b []by
 	if m.GetNoCache() {
 		ctx = queryctx.WithoutCache(ctx)
 	}
+	tenant := quorate.TenantID(m.GetTenant())
+	ctx = workers.ForTenant(ctx, tenant.String())
 	evaluations := m.GetEvaluations()
 	rooms, releases := make([]kernel.Room, len(evaluations)), make([]func(), len(evaluations))
 	for i := range rooms {
-		rooms[i], releases[i] = s.servedRoom(quorate.TenantID(m.GetTenant()), int(m.GetMaxValues()))
+		rooms[i], releases[i] = s.servedRoom(tenant, int(m.GetMaxValues()))
 		defer releases[i]()
 	}
-	s.prefetchServed(ctx, from, quorate.TenantID(m.GetTenant()), evaluations)
+	s.prefetchServed(ctx, from, tenant, evaluations)
 	results := workers.NewAhead(ctx, len(evaluations), kernel.Ahead, func(ctx context.Context, i int) (served servedResult, err error) {
 		if served.plan, err = readPlan(evaluations[i].GetPlan()); err == nil {
 			served.result, err = s.evaluateServed(ctx, from, &m, evaluations[i].GetView(), served.plan, rooms[i])
@@ -73,7 +74,7 @@ type servedResult struct {
 // Beyond that, the asking node reads the samples, within its own memory for queries.
 func (s *Server) servedRoom(tenant quorate.TenantID, maxValues int) (_ kernel.Room, release func()) {
 	var mu sync.Mutex
-	taken, released := s.servedBytes.Open(fairqueue.NameOf(tenant), nil), false
+	taken, released := s.servedBytes.Open(tenant.String(), nil), false
 	take := func(more int) error {
 		mu.Lock()
 		defer mu.Unlock()

@@ -13,6 +13,7 @@ import (
 // or an archive keeps no other from the processor.
 type Pool struct {
 	always chan struct{} // holds those that are lent
+	lanes  *lanes
 	// spare is the last worker. Background work does not get it while samples are written,
 	// because a write passes from thread to thread, and would wait for a core each time.
 	spare     chan struct{}
@@ -41,6 +42,7 @@ func New(n int) *Pool {
 	if n > 1 {
 		p.spare = make(chan struct{}, 1)
 	}
+	p.lanes = newLanes(2 * p.Size()) // so that the next block of a tenant waits already when a worker is free
 	p.lastWrite.Store(-int64(busyFor))
 	return p
 }
@@ -70,12 +72,28 @@ func (p *Pool) take(ctx context.Context, background bool) (from chan struct{}, e
 	}
 }
 
+// takeInLane takes a place in a lane, and then a worker. Both must be returned.
+func (p *Pool) takeInLane(ctx context.Context, places chan struct{}) (from chan struct{}, err error) {
+	select {
+	case places <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if from, err = p.take(ctx, false); err != nil {
+		<-places
+	}
+	return from, err
+}
+
 // InBlocks evaluates n blocks. Each worker calls begin once, and then the returned
 // function for one block after the other. merge receives the results one at a time and
 // in the order of the blocks, so that the speed of the workers does not change a sum.
 func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(block int) (R, error), error), merge func(R) error) error {
 	p.evaluating.Add(1)
 	defer p.evaluating.Add(-1)
+	tenant := tenantOf(ctx)
+	places := p.lanes.enter(tenant)
+	defer p.lanes.leave(tenant)
 	q := inOrder[R]{merge: merge, early: make(map[int]R)}
 	var taken atomic.Int64
 	take := func() (block int, ok bool) {
@@ -86,7 +104,7 @@ func InBlocks[R any](ctx context.Context, p *Pool, n int, begin func() (func(blo
 		defer Recover(&err)
 		evaluate, err := begin()
 		for err == nil && taken.Load() < int64(n) {
-			err = oneBlock(ctx, p, take, evaluate, &q)
+			err = oneBlock(ctx, p, places, take, evaluate, &q)
 		}
 		return err
 	}
@@ -134,15 +152,19 @@ func Each(ctx context.Context, p *Pool, n int, begin func() (func(block int) err
 }
 
 // oneBlock makes a worker evaluate the next block.
-func oneBlock[R any](ctx context.Context, p *Pool, take func() (int, bool), evaluate func(int) (R, error), q *inOrder[R]) error {
-	from, err := p.take(ctx, false)
+func oneBlock[R any](ctx context.Context, p *Pool, places chan struct{}, take func() (int, bool), evaluate func(int) (R, error), q *inOrder[R]) error {
+	from, err := p.takeInLane(ctx, places)
 	if err != nil {
 		return err
 	}
-	overdue := time.AfterFunc(loan, func() { <-from })
+	give := func() {
+		<-from
+		<-places
+	}
+	overdue := time.AfterFunc(loan, give)
 	defer func() {
 		if overdue.Stop() {
-			<-from
+			give()
 		}
 	}()
 	block, ok := take()

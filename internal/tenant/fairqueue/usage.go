@@ -1,12 +1,10 @@
 package fairqueue
 
 import (
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/slowclient"
 )
 
@@ -39,9 +37,6 @@ type Hold struct {
 
 // Reserve returns the part of a limit that the largest tenant cannot take from the others.
 func Reserve(limit int64) int64 { return max(limit/4, 1) }
-
-// NameOf returns the name of a tenant for a budget whose users know only its number.
-func NameOf(tenant quorate.TenantID) string { return strconv.FormatUint(uint64(tenant), 10) }
 
 // Used returns what all requests hold.
 func (u *Usage) Used() int64 { return u.used.Load() }

@@ -1,0 +1,78 @@
+package workers
+
+import (
+	"context"
+	"sync"
+)
+
+// lanes keep a tenant from filling a queue that serves in the order of arrival. Each tenant has a lane of a few places, and
+// only who has a place joins the queue. So another tenant waits for a few turns, however many requests the first one has.
+// That suits turns of milliseconds, for which package fairqueue costs too much.
+type lanes struct {
+	width int
+
+	mu      sync.Mutex
+	tenants map[string]*lane
+}
+
+type lane struct {
+	places chan struct{}
+	users  int // guarded by lanes.mu
+}
+
+func newLanes(width int) *lanes { return &lanes{width: width, tenants: make(map[string]*lane)} }
+
+// enter returns the places of a tenant, which are valid until leave.
+func (l *lanes) enter(tenant string) chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	of := l.tenants[tenant]
+	if of == nil {
+		of = &lane{places: make(chan struct{}, l.width)}
+		l.tenants[tenant] = of
+	}
+	of.users++
+	return of.places
+}
+
+func (l *lanes) leave(tenant string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	of := l.tenants[tenant]
+	of.users--
+	if of.users == 0 {
+		delete(l.tenants, tenant)
+	}
+}
+
+type tenantKey struct{}
+
+// ForTenant returns a context whose blocks wait for workers in the lane of a tenant. All other contexts share one lane.
+func ForTenant(ctx context.Context, tenant string) context.Context {
+	return context.WithValue(ctx, tenantKey{}, tenant)
+}
+
+func tenantOf(ctx context.Context) string {
+	tenant, _ := ctx.Value(tenantKey{}).(string)
+	return tenant
+}
+
+// Turns bounds how many short jobs run at a time, and lets the tenants alternate. It is safe for concurrent use.
+type Turns struct {
+	lanes   *lanes
+	running chan struct{}
+}
+
+// NewTurns returns Turns for n jobs at a time.
+func NewTurns(n int) *Turns { return &Turns{newLanes(n), make(chan struct{}, n)} }
+
+// Do runs a tenant's job in its turn. The job must wait for nothing.
+func (t *Turns) Do(tenant string, job func()) {
+	places := t.lanes.enter(tenant)
+	defer t.lanes.leave(tenant)
+	places <- struct{}{}
+	defer func() { <-places }()
+	t.running <- struct{}{}
+	defer func() { <-t.running }()
+	job()
+}
