@@ -3,7 +3,6 @@ package node
 import (
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/slowclient"
@@ -33,8 +32,6 @@ func (s requestShares) shared(tenants tenancy.Config, of route) http.Handler {
 			of.handler.ServeHTTP(w, r)
 			return
 		}
-		// The connection is needed, so the server must not wait long for the rest of the body.
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // fails only if it is closed
 		w.Header().Set("Connection", "close")
 		of.refuse(w, r, quorate.Errorf(quorate.Unavailable, "%d other requests are in progress, and the limit of open files allows no more; retry later", limit))
 	})

@@ -25,6 +25,30 @@ type conn struct {
 	idled  atomic.Int64 // how many ns it was idle before the current request
 	header atomic.Int64 // size of the request's line and headers in bytes
 	timed  atomic.Bool  // a handler has set a write deadline
+
+	handlers atomic.Int32 // that run; HTTP/2 has several
+	handled  atomic.Int64 // when one last returned, in Unix ns; 0 if none has since the connection became busy
+}
+
+// handle notes that a handler runs, until endHandling.
+func (c *conn) handle() { c.handlers.Add(1) }
+
+func (c *conn) endHandling() {
+	c.handled.Store(time.Now().UnixNano())
+	c.handlers.Add(-1)
+}
+
+// works reports whether a request is in progress. One that has been answered does not count for long: it waits only
+// for its client to send the unwanted rest of a body, or to take the last bytes.
+func (c *conn) works() bool {
+	if !c.busy.Load() {
+		return false
+	}
+	if c.handlers.Load() > 0 {
+		return true
+	}
+	handled := c.handled.Load()
+	return handled == 0 || time.Since(time.Unix(0, handled)) < settleTime
 }
 
 // connOf returns the conn below a connection of the HTTP server.

@@ -141,7 +141,7 @@ func (c *Connections) makeRoom() bool {
 func (c *Connections) idlestLocked(urgent bool) *conn {
 	for place := c.open.Front(); place != nil; place = place.Next() {
 		candidate := place.Value.(*conn)
-		if candidate.busy.Load() {
+		if candidate.works() {
 			continue
 		}
 		if !urgent && time.Since(candidate.since) < settleTime {
@@ -203,6 +203,7 @@ func (c *Connections) changed(socket net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateActive:
 		c.mu.Lock()
+		of.handled.Store(0)
 		of.busy.Store(true)
 		of.idled.Store(int64(time.Since(of.since)))
 		c.mu.Unlock()

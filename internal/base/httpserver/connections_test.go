@@ -51,6 +51,31 @@ func TestTheConnectionIdleLongestMakesRoom(t *testing.T) {
 	})
 }
 
+func TestAnAnsweredRequestThatWaitsForItsClientMakesRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connections(t, 64) // room for 32, and 4 more
+		var all []*visitor
+		for range 32 {
+			v := enter(c)
+			c.changed(v.conn, http.StateActive)
+			v.handle()
+			all = append(all, v)
+		}
+		all[0].endHandling()
+		c.changed(all[0].conn, http.StateIdle)
+		c.changed(all[0].conn, http.StateActive) // its next handler has not begun
+		all[2].endHandling()
+		<-time.NewTimer(2 * settleTime).C
+		all[1].endHandling()
+		enter(c)
+		for i, v := range all {
+			if want := i == 2; v.closed != want {
+				t.Errorf("connection %d is closed: %t, want %t", i, v.closed, want)
+			}
+		}
+	})
+}
+
 func TestWithAllBusyAFewMoreAreToldSo(t *testing.T) {
 	c := connections(t, 64) // room for 32, and 4 more
 	var all []*visitor

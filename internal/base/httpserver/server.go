@@ -210,6 +210,8 @@ func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 	r = cleaned(r)
 	probe, surplus := isProbe(r), false
 	if c := connOfRequest(r); c != nil {
+		c.handle()
+		defer c.endHandling()
 		surplus = c.surplus
 		if surplus || c.idled.Load() > int64(staleAfter) && c.owner.scarce() {
 			// Closing it now avoids closing it at the moment when the client reuses

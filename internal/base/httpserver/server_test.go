@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
@@ -93,6 +94,29 @@ func echo() *http.ServeMux {
 		mux.HandleFunc(pattern, h)
 	}
 	return mux
+}
+
+// To HTTP/1.0, a regular close is the end of a whole response.
+func TestAClientThatIsCutOffGetsAReset(t *testing.T) {
+	clients, mux := make(chan *slowclient.Client, 1), http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		clients <- slowclient.Of(r.Context())
+		var err error
+		for piece := make([]byte, 1<<20); err == nil; {
+			_, err = w.Write(piece)
+		}
+	})
+	c, err := net.Dial("tcp", serve(t, Config{}, mux).Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Fprint(c, "GET / HTTP/1.0\r\n\r\n")
+	client := <-clients
+	testwait.For(t, "the response to begin", func() bool { return client.Cut() != nil })
+	if n, err := io.Copy(io.Discard, c); err == nil {
+		t.Errorf("the response ends regularly after %d bytes", n)
+	}
 }
 
 func TestNoPostIsLostToARedirect(t *testing.T) {

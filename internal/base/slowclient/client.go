@@ -20,6 +20,8 @@ const (
 type Client struct {
 	control *http.ResponseController
 	hangUp  func()
+	// ownsConnection means that no other request uses the connection meanwhile, as in HTTP/1.
+	ownsConnection bool
 
 	mu       sync.Mutex
 	body     transfer
@@ -83,6 +85,9 @@ func (c *Client) Cut() <-chan struct{} {
 		return nil
 	case c.response.begun:
 		c.response.cut = true
+		if c.ownsConnection { // after a failed write, the server would close it regularly, which ends a whole response of HTTP/1.0
+			c.hangUp()
+		}
 		_ = c.control.SetWriteDeadline(past)
 		time.AfterFunc(hangUpAfter, c.hangUpIfWriting)
 	case c.body.waits():

@@ -11,19 +11,15 @@ const pieceBytes = 64 << 10
 
 // Serve serves a request with a Client in its context. hangUp resets the request's connection.
 func Serve(w http.ResponseWriter, r *http.Request, next http.Handler, hangUp func()) {
-	c := &Client{control: http.NewResponseController(w), hangUp: hangUp}
+	c := &Client{control: http.NewResponseController(w), hangUp: hangUp, ownsConnection: r.ProtoMajor == 1}
 	watched := r.WithContext(context.WithValue(r.Context(), clientKey{}, c))
 	if r.Body != nil && r.Body != http.NoBody {
 		watched.Body = &body{r.Body, c}
 	}
 	defer func() {
-		if !c.end() {
-			return
+		if cut := c.end(); cut {
+			panic(http.ErrAbortHandler)
 		}
-		if r.ProtoMajor == 1 { // to HTTP/1.0, a regular close is the end of a whole response
-			hangUp()
-		}
-		panic(http.ErrAbortHandler)
 	}()
 	next.ServeHTTP(&response{w, c}, watched)
 }
