@@ -70,9 +70,19 @@ func (d *DeletionRecord) names(set quorate.ReplicaSetID) bool {
 }
 
 // DeletionsOf returns the deletions that name a set, by ID.
-func (s *State) DeletionsOf(set quorate.ReplicaSetID) (list []*DeletionRecord) {
+func (s *State) DeletionsOf(set quorate.ReplicaSetID) []*DeletionRecord {
+	return s.deletionsWhere(func(d *DeletionRecord) bool { return d.names(set) })
+}
+
+// PendingDeletions returns the deletions that are not effective yet, by ID.
+func (s *State) PendingDeletions() []*DeletionRecord {
+	return s.deletionsWhere(func(d *DeletionRecord) bool { return d.Pending })
+}
+
+// deletionsWhere returns some deletions by ID. It sorts only those, since there may be thousands of others.
+func (s *State) deletionsWhere(wanted func(*DeletionRecord) bool) (list []*DeletionRecord) {
 	for _, d := range s.Deletions {
-		if d.names(set) {
+		if wanted(d) {
 			list = append(list, d)
 		}
 	}

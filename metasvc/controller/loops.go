@@ -172,10 +172,8 @@ func planEffect(v view) (actions []Action) {
 			effect(fmt.Sprintf("make overlay %d effective", set.ID), set.Announced, clusterstate.EffectSet{Set: set.ID, Announced: set.Announced})
 		}
 	}
-	for _, d := range clusterstate.ByKey(v.state.Deletions) {
-		if d.Pending {
-			effect(fmt.Sprintf("make deletion %d effective", d.ID), d.Announced, clusterstate.EffectDelete{Deletion: d.ID})
-		}
+	for _, d := range v.state.PendingDeletions() {
+		effect(fmt.Sprintf("make deletion %d effective", d.ID), d.Announced, clusterstate.EffectDelete{Deletion: d.ID})
 	}
 	if turns := v.effectiveTurns(); len(turns) > 0 {
 		actions = append(actions, action(LoopEffect, fmt.Sprintf("make elections of HA replicas effective: %d", len(turns)), clusterstate.EffectElections{Elections: turns}))
