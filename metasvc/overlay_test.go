@@ -220,7 +220,7 @@ func TestProtocol19ADeletionIsAnsweredWhenEffective(t *testing.T) {
 		synctest.Wait()
 		for _, set := range sets {
 			list := p.client.Map().DeletionsOf(set.ID)
-			if len(list) != 1 || list[0].ID != 1 || !list[0].Deletion.Matchers[1].Matches("bcd") || list[0].Deletion.MaxTime != d.MaxTime {
+			if len(list) != 1 || list[0].ID != 1 || list[0].Deletion != d.Encoded() {
 				t.Errorf("set %d has deletions %+v as soon as the map knows", set.ID, list)
 			}
 		}
