@@ -252,6 +252,11 @@ func (c *Client) NoteDeltas(ctx context.Context, tenant quorate.TenantID) error 
 	return c.changeTenant(ctx, clusterstate.NoteDeltas{Tenant: tenant})
 }
 
+// NoteDeletion sets a tenant's DeletionBucket. It returns the same errors as SetOverrides.
+func (c *Client) NoteDeletion(ctx context.Context, tenant quorate.TenantID) error {
+	return c.changeTenant(ctx, clusterstate.NoteDeletion{Tenant: tenant})
+}
+
 // RenameTenant gives a tenant a new name. The old one still leads to it. It returns the
 // same errors as SetOverrides.
 func (c *Client) RenameTenant(ctx context.Context, tenant quorate.TenantID, name string) error {

@@ -20,6 +20,7 @@ type model struct {
 	seal   uint64 // index of the entry that sealed it
 	series []*modelSeries
 	byKey  map[string]int
+	index  uint64 // of the deletion that is applied next
 	meta   map[quorate.TenantID]map[string]wire.Metadata
 }
 
@@ -32,6 +33,7 @@ type modelSeries struct {
 	newest    int64
 	identity  string // of the newest sample; "" when there is none
 	exemplars []exemplarRow
+	deletedAt uint64 // the index of the last deletion that selected it
 }
 
 func newModel(b quorate.Bounds) *model {
@@ -63,7 +65,7 @@ func (m *model) applyDelete(d *wire.Deletion) *DeleteResult {
 			continue
 		}
 		res.Series++
-		s.identity = ""
+		s.identity, s.deletedAt = "", m.index
 		for t := range s.samples {
 			if t >= d.MinTime && t <= d.MaxTime {
 				delete(s.samples, t)

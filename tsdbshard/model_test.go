@@ -215,6 +215,7 @@ func (m *machine) Delete(t *rapid.T) {
 		kind, commands = wire.KindDeleteSeries, m.rig.deleteCommands(d)
 	}
 	got := m.rig.apply(kind, commands...)
+	m.model.index = m.rig.index
 	require.Equal(t, []any{m.model.applyDelete(d)}, got)
 }
 
@@ -228,6 +229,11 @@ func (m *machine) Seal(t *rapid.T) {
 	info, sealed := m.rig.shard.Sealed()
 	require.True(t, sealed)
 	require.Equal(t, m.model.seal, info.Index)
+}
+
+// Follow reads the whole log, as a new stream does.
+func (m *machine) Follow(t *rapid.T) {
+	m.checkFollower(rapid.SampledFrom(testTenants).Draw(t, "tenant"))
 }
 
 func (m *machine) Compact(*rapid.T) { m.rig.shard.RequestCompaction() }
@@ -332,6 +338,8 @@ func (m *machine) Check(*rapid.T) {
 	}
 	for _, id := range testTenants {
 		require.Equal(m.t, describeRange(m.t, v.Tenant(id), mint, maxt), describeRange(m.t, v.TenantIn(id, mint, maxt), mint, maxt), "from %d to %d", mint, maxt)
+		m.model.checkLists(m.t, v, id, mint, maxt, v.st.loadedIndex)
+		m.model.checkCounts(m.t, v, id)
 	}
 }
 
@@ -357,7 +365,7 @@ func requireChangesTold(t failer, v *View, shown dump, other *View, before dump)
 
 // TestProtocol18ShardEqualsModel runs random histories of writes, restarts, installed
 // snapshots, pinned views, and flushes that succeed, fail or become void. It compares
-// results and content with the model.
+// results, content, lists, counts and followers with the model.
 func TestProtocol18ShardEqualsModel(t *testing.T) {
 	root := t.TempDir()
 	n := 0
@@ -380,6 +388,7 @@ func TestProtocol18ShardEqualsModel(t *testing.T) {
 		m.rig.reopen()
 		actions := rapid.StateMachineActions(m)
 		rt.Repeat(actions)
+		m.Follow(rt)
 		m.closeViews()
 		m.rig.reopen()
 		m.Check(rt)

@@ -128,6 +128,7 @@ func TestCanonicalBlocksEqualTheModel(t *testing.T) {
 
 		overlay := history(rt, filepath.Join(root, fmt.Sprint(n, "o")), true)
 		second := drawSeal(rt)
+		m.model.index = m.rig.index + 1
 		for id := range rapid.Uint64Range(0, 3).Draw(rt, "deletions") {
 			d := m.deletion()
 			second.Deletions = append(second.Deletions, wire.NumberedDeletion{ID: id + 1, Deletion: d.Encoded()})
@@ -136,6 +137,11 @@ func TestCanonicalBlocksEqualTheModel(t *testing.T) {
 		overlay.rig.seal(second)
 		merged := overlay.rig.canonical(sealed)
 		require.Equal(rt, m.model.dump(testTenants...), dumpSealed(rt, sealed, second.Deletions, testTenants...), "the base without what was deleted")
+		masked, err := sealed.View(second.Deletions)
+		require.NoError(rt, err)
+		from := m.time()
+		m.model.checkSealedLists(rt, masked, from, from+rapid.Int64Range(0, 80).Draw(rt, "range"), m.rig.index)
+		masked.Close()
 		require.Equal(rt, m.model.under(overlay.model).sealedDump(&second, testTenants...), dumpSealed(rt, merged, nil, testTenants...))
 
 		m.rig.flush()

@@ -88,6 +88,7 @@ const (
 	typeConfirmRetention   CommandType = 79
 	typeNoteFileSettings   CommandType = 80
 	typeBeginInstances     CommandType = 81
+	typeNoteDeletion       CommandType = 82
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

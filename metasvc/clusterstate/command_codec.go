@@ -97,6 +97,7 @@ var commandForms = [...]commandForm{
 	typeConfirmRetention:   {"confirm_retention", structcodec.For[ConfirmRetention]()},
 	typeNoteFileSettings:   {"note_file_settings", structcodec.For[NoteFileSettings]()},
 	typeBeginInstances:     {"begin_instances", structcodec.For[BeginInstances]()},
+	typeNoteDeletion:       {"note_deletion", structcodec.For[NoteDeletion]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.
@@ -118,6 +119,8 @@ func (t CommandType) String() string {
 // Since returns the first format in which a command of this type may be proposed.
 func (t CommandType) Since() quorate.Format {
 	switch {
+	case t >= typeNoteDeletion:
+		return deletionBucketFormat
 	case t >= typeBeginInstances:
 		return instancesFormat
 	case t >= typeBeginGraces:

@@ -199,6 +199,9 @@ type Tenant struct {
 	FromFile []FileSetting `since:"17"`
 	// EarlyDeltas means that the tenant had deltas before Cluster.InstancesFrom.
 	EarlyDeltas bool `since:"21"`
+	// DeletionBucket is the newest bucket at the tenant's last deletion of series, or 0. Buckets up to it may
+	// have metric metadata of deleted series, even after those have left the files.
+	DeletionBucket quorate.BucketID `since:"22"`
 }
 
 // Names yields the tenant's name and its aliases.

@@ -61,6 +61,11 @@ func (d *deletion) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if m.NeedsNoteDeletion(&tenant) {
+		if err := d.meta.NoteDeletion(ctx, tenant.ID); err != nil {
+			return retry.Mark(err) // if the tenant is gone, the next attempt says so
+		}
+	}
 	open, sealed, err := d.targets(&tenant, m)
 	if err != nil {
 		return err

@@ -29,6 +29,8 @@ type Meta interface {
 	AwaitMap(ctx context.Context, seen *metasvc.Map) (*metasvc.Map, error)
 	// RequestSeal requests that open sets are sealed now.
 	RequestSeal(ctx context.Context, sets []quorate.ReplicaSetID) error
+	// NoteDeletion sets a tenant's DeletionBucket.
+	NoteDeletion(ctx context.Context, tenant quorate.TenantID) error
 	// Delete records a deletion on sealed sets. It returns when the deletion is
 	// effective on every node (PROTOCOL 19).
 	Delete(ctx context.Context, d wire.Deletion, sets []quorate.ReplicaSetID) (uint64, error)

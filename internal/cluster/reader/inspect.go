@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
@@ -107,10 +106,14 @@ func (r *Reader) metadata(ctx context.Context, of reading, family string) (map[s
 	return all, pinned.warnings, nil
 }
 
-// metadata returns the stored metadata of each layer, oldest first. Metadata has no labels. So where
-// retention filters hide series, only the families of metrics that are still shown count.
+// metadata returns the stored metadata of each layer, oldest first. It leaves out the families
+// whose series are all hidden or deleted.
 func (q *querier) metadata(ctx context.Context, family string) (layers []map[string]metadata.Metadata, _ error) {
-	shownFamilies, err := q.shownFamilies(ctx)
+	record, _, err := q.reader.meta.TenantMap(ctx, q.tenant)
+	if err != nil {
+		return nil, err
+	}
+	shownFamilies, err := q.shownFamilies(ctx, record.DeletionBucket)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +126,7 @@ func (q *querier) metadata(ctx context.Context, family string) (layers []map[str
 			if err != nil {
 				return nil, err
 			}
-			if s.shown != nil {
+			if s.mayLackSeries(record.DeletionBucket) {
 				found = maps.Clone(found)
 				maps.DeleteFunc(found, func(name string, m metadata.Metadata) bool {
 					stored := wire.Metadata{Family: name, Type: string(m.Type), Unit: m.Unit, Help: m.Help}
@@ -144,21 +147,4 @@ func bytesOfMetadata(all map[string]metadata.Metadata) (bytes int) {
 		bytes += entryBytes + len(name) + len(m.Help) + len(m.Unit)
 	}
 	return bytes
-}
-
-// shownFamilies returns the names that the families of the shown metrics may have, or nil if no
-// series is hidden.
-func (q *querier) shownFamilies(ctx context.Context) (map[string]bool, error) {
-	if !slices.ContainsFunc(q.pinned.shards, func(s pinnedShard) bool { return s.shown != nil }) {
-		return nil, nil
-	}
-	metrics, _, err := q.LabelValues(ctx, labels.MetricName, nil)
-	families := make(map[string]bool, len(metrics))
-	for _, metric := range metrics {
-		families[metric], families[metric+"_total"] = true, true
-		for _, suffix := range [...]string{"_bucket", "_count", "_sum", "_gcount", "_gsum", "_total", "_created", "_info"} {
-			families[strings.TrimSuffix(metric, suffix)] = true
-		}
-	}
-	return families, err
 }

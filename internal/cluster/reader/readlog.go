@@ -31,7 +31,7 @@ func (r *Reader) ReadLog(ctx context.Context, tenant quorate.TenantID, set quora
 		if part, err = r.readLogOnce(ctx, tenant, set, after); err != nil || len(part.Batches) == 0 {
 			return part, err
 		}
-		if part.Batches, err = r.withoutExpired(ctx, tenant, set, part.Batches); err != nil {
+		if part.Batches, err = r.withoutHidden(ctx, tenant, set, part.Batches); err != nil {
 			return nil, err
 		}
 		return part, nil
@@ -72,10 +72,18 @@ func (r *Reader) readLogOnce(ctx context.Context, tenant quorate.TenantID, set q
 	return readLogPart(part)
 }
 
-// withoutExpired removes the rows of series that retention filters have hidden since they were written.
-func (r *Reader) withoutExpired(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, batches []wire.Batch) ([]wire.Batch, error) {
-	if record, _, err := r.meta.TenantMap(ctx, tenant); err != nil || len(record.RetentionFilters) == 0 {
-		return batches, err
+// withoutHidden removes the rows of series that retention filters have hidden since they were written.
+// It fails if the set has deletions that are not in its log. The set is sealed then, and has a file.
+func (r *Reader) withoutHidden(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, batches []wire.Batch) ([]wire.Batch, error) {
+	record, m, err := r.meta.TenantMap(ctx, tenant)
+	if err != nil {
+		return nil, err
+	}
+	if len(m.DeletionsOf(set)) > 0 {
+		return nil, quorate.Errorf(quorate.Unavailable, "follow set %v: it was sealed, and has had deletions since", set)
+	}
+	if len(record.RetentionFilters) == 0 {
+		return batches, nil
 	}
 	s, _, err := r.shardOf(ctx, tenant, set)
 	if err != nil || s.IsHidden(math.MinInt64) {

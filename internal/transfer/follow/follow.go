@@ -21,6 +21,7 @@ import (
 type Source interface {
 	ReadLog(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, after uint64) (*replicas.LogPart, error)
 	ReadSet(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, times tsdbshard.TimeSpan) (storage.Querier, error)
+	DropDeletedMetadata(ctx context.Context, tenant quorate.TenantID, bucket quorate.BucketID, batches []wire.Batch)
 	HasExpired(tenant *metasvc.Tenant, m *metasvc.Map, set *metasvc.ReplicaSet) bool
 }
 

@@ -85,6 +85,9 @@ func (w *world) ReadSet(_ context.Context, _ quorate.TenantID, set quorate.Repli
 	return storage.NoopQuerier(), errors.Join(err, w.note("file %d %v %v", set, err, times))
 }
 
+func (*world) DropDeletedMetadata(context.Context, quorate.TenantID, quorate.BucketID, []wire.Batch) {
+}
+
 func (w *world) HasExpired(_ *metasvc.Tenant, _ *metasvc.Map, set *metasvc.ReplicaSet) bool {
 	return set.ID == w.expired
 }

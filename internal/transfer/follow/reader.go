@@ -69,6 +69,9 @@ func (r *reader) handOver(ctx context.Context) (part *replicas.LogPart, refused 
 	}
 	r.succeeded()
 	r.views = 0
+	if !r.wasCurrent() { // later metadata are new, and may come before their series
+		r.run.config.Source.DropDeletedMetadata(ctx, r.run.config.Tenant, r.set.Bucket, part.Batches)
+	}
 	if len(part.Batches) > 0 {
 		err = r.run.to.Rows(ctx, part.Batches)
 	}
@@ -134,6 +137,13 @@ func oldestOf(part *replicas.LogPart) int64 {
 		}
 	}
 	return oldest
+}
+
+// wasCurrent reports whether the set has been read up to the present once.
+func (r *reader) wasCurrent() bool {
+	r.run.mu.Lock()
+	defer r.run.mu.Unlock()
+	return r.progress.current
 }
 
 func (r *reader) index() uint64 {

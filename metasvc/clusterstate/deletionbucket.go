@@ -1,0 +1,39 @@
+package clusterstate
+
+import "github.com/quorate/quorate"
+
+// deletionBucketFormat is the first format in which the metadata record that a tenant has deleted series.
+const deletionBucketFormat quorate.Format = 19
+
+// NoteDeletion sets Tenant.DeletionBucket to the newest bucket. A node proposes it before it deletes
+// series. Its result is TenantResult.
+type NoteDeletion struct{ Tenant quorate.TenantID }
+
+// Type implements Command.
+func (NoteDeletion) Type() CommandType { return typeNoteDeletion }
+
+func (c NoteDeletion) apply(s *State, _ uint64) any {
+	t := s.Tenants[c.Tenant]
+	if t == nil {
+		return Refuse(ReasonNotFound, "tenant %d does not exist", c.Tenant)
+	}
+	if newest := quorate.BucketID(s.Last.Bucket); t.DeletionBucket != newest {
+		changed := *t
+		changed.DeletionBucket = newest
+		s.putTenant(&changed)
+	}
+	return TenantResult{Index: s.Index, Tenant: t.ID}
+}
+
+// NeedsNoteDeletion reports whether a deletion of a tenant must be preceded by NoteDeletion.
+func (m *Map) NeedsNoteDeletion(t *Tenant) bool {
+	if m.Format() < deletionBucketFormat {
+		return false
+	}
+	for id := range m.tables.byID {
+		if id > t.DeletionBucket {
+			return true
+		}
+	}
+	return false
+}
