@@ -108,13 +108,13 @@ func (m *retentionModel) compare(tenant, what string, got map[string]int, keyOf 
 	}
 }
 
-// checkLists checks the labels and series up to the end of a day. Those of deleted samples may remain, and
-// those of a day that has only partly expired.
+// checkLists checks the labels and series up to the end of a day. Those of a day that has only partly
+// expired may remain.
 func (m *retentionModel) checkLists(n *Node, tenant string, d int) {
 	var needed, allowed []string
 	for _, s := range m.samples {
-		if s.tenant == tenant && dayOf(s.at) <= d && m.today()-dayOf(s.at) <= m.rule.daysOf(tenant, s.job) {
-			if allowed = append(allowed, s.job); s.hiddenOn == 0 && !s.mayBeGone && !s.deleted {
+		if s.tenant == tenant && !s.deleted && dayOf(s.at) <= d && m.today()-dayOf(s.at) <= m.rule.daysOf(tenant, s.job) {
+			if allowed = append(allowed, s.job); s.hiddenOn == 0 && !s.mayBeGone {
 				needed = append(needed, s.job)
 			}
 		}
