@@ -37,6 +37,7 @@ type deletable struct {
 type deletionModel struct {
 	t        *testing.T
 	random   *rand.Rand
+	clock    testserver.Clock
 	settings []config.Config
 	nodes    []*Node
 	today    time.Time
@@ -47,7 +48,8 @@ type deletionModel struct {
 func TestProtocol19NoWayOfReadingShowsWhatWasDeleted(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
-	m := &deletionModel{t: t, random: rand.New(rand.NewPCG(testsize.Seed(t, 1), 19)), today: testserver.Now().UTC().Truncate(day)}
+	m := &deletionModel{t: t, random: rand.New(rand.NewPCG(testsize.Seed(t, 1), 19))}
+	m.today = m.clock.Now().UTC().Truncate(day)
 	m.settings = testserver.Founders(t, 3)
 	for i := range m.settings {
 		s := &m.settings[i]
@@ -55,7 +57,7 @@ func TestProtocol19NoWayOfReadingShowsWhatWasDeleted(t *testing.T) {
 		s.Buckets.LateWindow = day // so only a request seals yesterday
 		s.Query.Lookback = 2 * day // so federation has all series
 	}
-	m.nodes = startNodes(t, m.settings...)
+	m.nodes = startNodesAt(t, m.clock.Now, m.settings...)
 	all := []int{0, 1, 2, 3, 4, 5}
 	m.write(m.yesterday(), all...)
 	m.write(m.today, all...)
@@ -78,7 +80,7 @@ func TestProtocol19NoWayOfReadingShowsWhatWasDeleted(t *testing.T) {
 	m.write(m.today, all...)
 	m.check()
 	m.delete("value[2345]", 0, m.end())
-	for _, step := range []func(){func() {}, m.clean, m.restart, func() { m.seal(m.today) }} { // until no trace is left
+	for _, step := range []func(){func() {}, m.clean, m.restart, m.endDay} { // until no trace is left
 		step()
 		m.check()
 	}
@@ -149,6 +151,15 @@ func (m *deletionModel) clean() { m.operate("clean_tombstones") }
 
 func (m *deletionModel) seal(on time.Time) { m.nodes[0].client().Seal(m.t, on, nil) }
 
+// endDay seals today, after a deletion of all that would then be older than yesterday.
+func (m *deletionModel) endDay() {
+	m.delete("value.", 0, m.today.UnixMilli()-1)
+	m.clock.Move(day)
+	m.today = m.today.Add(day)
+	testwait.For(m.t, "the next day to be planned", func() bool { return m.nodes[0].meta.Client.Map().Bucket(1, m.today.UnixMilli()) != nil })
+	m.seal(m.yesterday())
+}
+
 // restart restarts each node after a flush, so that no deletion is applied again.
 func (m *deletionModel) restart() {
 	for _, n := range m.nodes {
@@ -157,7 +168,7 @@ func (m *deletionModel) restart() {
 	for _, n := range m.nodes {
 		require.NoError(m.t, n.Close())
 	}
-	m.nodes = startNodes(m.t, m.settings...)
+	m.nodes = startNodesAt(m.t, m.clock.Now, m.settings...)
 }
 
 // awaitSameMaps waits until all nodes know what any of them knows of the metadata.

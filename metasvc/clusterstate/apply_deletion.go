@@ -120,7 +120,7 @@ func (s *State) checkDeletable(id quorate.ReplicaSetID) *Refusal {
 	}
 	bucket := s.Buckets[set.Bucket]
 	switch {
-	case set.State == ReplicaSetDropping || set.Pending && set.State == ReplicaSetSealed || bucket.State == BucketDropping:
+	case set.Retired() || bucket.State == BucketDropping:
 		return Refuse(ReasonOutdated, "set %d was replaced or is dropped", id)
 	case set.State != ReplicaSetSealed:
 		return Refuse(ReasonBusy, "set %d is %s: it has no deletions but those in its log", id, set.State)

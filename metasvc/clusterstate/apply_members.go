@@ -84,7 +84,7 @@ func (s *State) begin(set *ReplicaSet, kind IntentKind, term uint64, payload []b
 func (s *State) CheckMovable(set *ReplicaSet) *Refusal {
 	bucket := s.Buckets[set.Bucket]
 	switch {
-	case set.State == ReplicaSetDropping || set.State == ReplicaSetSealed && set.Pending || bucket.State == BucketDropping:
+	case set.Retired() || bucket.State == BucketDropping:
 		return Refuse(ReasonOutdated, "set %d was replaced or is dropped", set.ID)
 	case set.Intent != nil:
 		return Refuse(ReasonBusy, "set %d has intent %d (%s) under way", set.ID, set.Intent.ID, set.Intent.Kind)

@@ -160,7 +160,7 @@ func (s *State) refound(set *ReplicaSet, c Refound, term uint64) IntentResult {
 func (c Refound) check(s *State, set *ReplicaSet) *Refusal {
 	node := s.Nodes[c.Node]
 	switch {
-	case set.State == ReplicaSetDropping || set.State == ReplicaSetSealed && set.Pending || s.Buckets[set.Bucket].State == BucketDropping:
+	case set.Retired() || s.Buckets[set.Bucket].State == BucketDropping:
 		return Refuse(ReasonOutdated, "set %d was replaced or is dropped", c.Set)
 	case set.Bounds.Version != c.Version:
 		return Refuse(ReasonOutdated, "set %d has bounds version %d, and its refounding was decided at version %d", c.Set, set.Bounds.Version, c.Version)

@@ -169,7 +169,7 @@ func (s *State) checkPlace(set *ReplicaSet) error {
 		return fmt.Errorf("it is of generation %d over set %d", set.Generation, set.Base)
 	}
 	named := b.SetIDs[set.Shard] == set.ID || b.OverlayIDs[set.Shard] == set.ID
-	replaced := set.State == ReplicaSetDropping || set.State == ReplicaSetSealed && set.Pending
+	replaced := set.Retired()
 	if b.State != BucketDropping && named == replaced {
 		return fmt.Errorf("it is %s, pending %t, and named by its bucket: %t", set.State, set.Pending, named)
 	}

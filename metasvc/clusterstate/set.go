@@ -172,6 +172,12 @@ func (s *ReplicaSet) HasMember(replica quorate.ReplicaID) bool {
 // be open. If it is an overlay, every node must also know it.
 func (s *ReplicaSet) Writable() bool { return s.State == ReplicaSetOpen && !s.Pending }
 
+// Retired reports whether the set is being dropped, or was replaced by the file of its overlay. Its
+// deletions are forgotten then, so its samples must not be read under this map.
+func (s *ReplicaSet) Retired() bool {
+	return s.State == ReplicaSetDropping || s.State == ReplicaSetSealed && s.Pending
+}
+
 // ReadRange returns the time range in which the set may have samples. It is the
 // range of its bounds, extended by samples that the set had accepted past their end
 // before a cut. A set that does not know its bucket's cut yet still has its old

@@ -73,14 +73,14 @@ func (r *Reader) readLogOnce(ctx context.Context, tenant quorate.TenantID, set q
 }
 
 // withoutHidden removes the rows of series that retention filters have hidden since they were written.
-// It fails if the set has deletions that are not in its log. The set is sealed then, and has a file.
+// It fails if the set may have had deletions that are not in its log. The set is sealed or gone then.
 func (r *Reader) withoutHidden(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID, batches []wire.Batch) ([]wire.Batch, error) {
 	record, m, err := r.meta.TenantMap(ctx, tenant)
 	if err != nil {
 		return nil, err
 	}
-	if len(m.DeletionsOf(set)) > 0 {
-		return nil, quorate.Errorf(quorate.Unavailable, "follow set %v: it was sealed, and has had deletions since", set)
+	if now := m.Set(set); now == nil || now.Retired() || len(m.DeletionsOf(set)) > 0 {
+		return nil, quorate.Errorf(quorate.Unavailable, "follow set %v: its log may have deleted samples", set)
 	}
 	if len(record.RetentionFilters) == 0 {
 		return batches, nil
@@ -112,7 +112,7 @@ func (r *Reader) shardOf(ctx context.Context, tenant quorate.TenantID, id quorat
 		return router.Shard{}, nil, err
 	}
 	set := m.Set(id)
-	if set == nil || m.BucketOf(set) == nil {
+	if set == nil || set.Retired() || m.BucketOf(set) == nil {
 		return router.Shard{}, nil, quorate.Errorf(quorate.NotFound, "set %v does not exist any more", id)
 	}
 	return r.router.ShardOf(&record, m.Policy(m.BucketOf(set).Policy), set), m, nil

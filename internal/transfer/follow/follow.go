@@ -197,7 +197,7 @@ func (r *run) sort(tenant *metasvc.Tenant, m *metasvc.Map) (gone []quorate.Repli
 			continue
 		}
 		set := m.Set(at.Set)
-		if set == nil || set.State == metasvc.ReplicaSetDropping || m.BucketOf(set) == nil {
+		if set == nil || set.Retired() || m.BucketOf(set) == nil {
 			gone = append(gone, at.Set)
 			r.position = r.position.without(at.Set)
 			continue

@@ -130,6 +130,18 @@ func TestSamplesOfAMergedBaseComeFromItsOverlay(t *testing.T) {
 	})
 }
 
+func TestProtocol19AReplacedBaseIsNotReadSinceItsDeletionsAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{file: func(quorate.ReplicaSetID) error { return nil }}
+		replaced := set(10, 0, metasvc.ReplicaSetSealed)
+		replaced.Pending = true
+		w.sets(replaced, set(20, 10, metasvc.ReplicaSetSealed))
+		if w.follow(t, "0", func() {}); !strings.Contains(w.notes, "file 20") || strings.Contains(w.notes, "file 10") || strings.Contains(w.notes, "lost") {
+			t.Errorf("%s", w.notes)
+		}
+	})
+}
+
 func TestAFileThatWasOnlyWrittenAgainIsReadInPlaceOfItsBaseAlone(t *testing.T) {
 	for from, wanted := range map[string]bool{"11": false, "21/20:2": false, "0": true, "10": true, "11/10:7": true, "21/20": true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -206,7 +206,7 @@ func (r *reader) failed(ctx context.Context, err error) (over bool) {
 	if err != nil {
 		return true
 	}
-	if set := m.Set(r.set.ID); set == nil || set.State != r.set.State && set.State != metasvc.ReplicaSetDisputed {
+	if set := m.Set(r.set.ID); set == nil || set.Retired() || set.State != r.set.State && set.State != metasvc.ReplicaSetDisputed {
 		return true
 	}
 	return waiting.For(ctx, pause) != nil
