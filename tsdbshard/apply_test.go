@@ -380,13 +380,12 @@ func TestExemplarsAreKeptOnceAndTheNewestStay(t *testing.T) {
 
 	v := r.view()
 	defer v.Close()
-	q := v.Tenant(1).ExemplarQuerier()
-	got, err := q.Select(3, 3, []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "__name__", "nothing")},
+	got, err := exemplarsOf(v.Tenant(1), 3, 3, []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "__name__", "nothing")},
 		[]*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, "__name__", "a|b"), labels.MustNewMatcher(labels.MatchEqual, "x", "")})
 	require.NoError(t, err)
 	require.Len(t, got, 1)
 	require.Equal(t, labelsOf(metricB()), got[0].SeriesLabels)
-	none, err := v.Tenant(9).ExemplarQuerier().Select(0, 10)
+	none, err := exemplarsOf(v.Tenant(9), 0, 10)
 	require.NoError(t, err)
 	require.Empty(t, none)
 }

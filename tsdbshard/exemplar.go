@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 
 	"github.com/quorate/quorate/internal/query/selection"
 	"github.com/quorate/quorate/internal/wire"
@@ -63,34 +62,25 @@ func undeletedExemplars(list []exemplarRow, gone tombstone.List) []exemplarRow {
 	return slices.DeleteFunc(list, func(e exemplarRow) bool { return e.t <= last })
 }
 
-// exemplarQuerier reads one tenant's exemplars.
-type exemplarQuerier struct{ tv *TenantView }
-
-// ExemplarQuerier returns a reader of the tenant's exemplars at the view's index.
-func (tv *TenantView) ExemplarQuerier() storage.ExemplarQuerier { return exemplarQuerier{tv: tv} }
-
-// Select returns the exemplars within [start, end], in milliseconds, of the
-// series that match all matchers of at least one of the sets, ordered by the
-// series' labels and within each by time.
-func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	results := []exemplar.QueryResult{}
+// EachExemplars implements TenantReader.
+func (tv *TenantView) EachExemplars(start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error {
 	matches, err := selection.Predicate(matchers)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	refs, err := q.tv.exemplarSeries()
+	refs, err := tv.exemplarSeries()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, ref := range refs {
-		lset := q.tv.view.catalog.LabelSet(ref)
+		lset := tv.view.catalog.LabelSet(ref)
 		if !matches(lset) {
 			continue
 		}
 		result := exemplar.QueryResult{SeriesLabels: lset}
-		list, err := q.tv.view.exemplars(ref)
+		list, err := tv.view.exemplars(ref)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, e := range list {
 			if e.t < start || e.t > end {
@@ -100,14 +90,14 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 				Labels: labelsOf(e.labels), Value: math.Float64frombits(e.bits), Ts: e.t, HasTs: true,
 			})
 		}
-		if len(result.Exemplars) > 0 {
-			results = append(results, result)
+		if len(result.Exemplars) == 0 {
+			continue
+		}
+		if err := each(result); err != nil {
+			return err
 		}
 	}
-	slices.SortFunc(results, func(a, b exemplar.QueryResult) int {
-		return labels.Compare(a.SeriesLabels, b.SeriesLabels)
-	})
-	return results, nil
+	return nil
 }
 
 // exemplarSeries returns the refs of the tenant's series that have exemplars.

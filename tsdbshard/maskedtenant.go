@@ -134,17 +134,12 @@ func (r maskedChunks) ChunkOrIterable(meta chunks.Meta) (chunkenc.Chunk, chunken
 	return r.ChunkReader.ChunkOrIterable(meta)
 }
 
-// ExemplarQuerier returns a reader of the remaining exemplars.
-func (t *maskedTenant) ExemplarQuerier() storage.ExemplarQuerier { return maskedExemplars{t} }
-
-type maskedExemplars struct{ t *maskedTenant }
-
-// Select is the block's Select without deleted exemplars.
-func (q maskedExemplars) Select(start, end int64, matchers ...[]*labels.Matcher) ([]exemplar.QueryResult, error) {
-	gone, err := q.t.tombstones(uncanceled{})
+// EachExemplars is the block's without deleted exemplars.
+func (t *maskedTenant) EachExemplars(start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error {
+	gone, err := t.tombstones(uncanceled{})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	deletedUntil := func(ref storage.SeriesRef) int64 { return gone.Of(uint32(ref)).MaxTime() }
-	return q.t.ExemplarsAfter(deletedUntil).Select(start, end, matchers...)
+	return t.EachExemplarsAfter(deletedUntil, start, end, matchers, each)
 }

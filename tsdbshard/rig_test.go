@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/metadata"
@@ -309,7 +310,7 @@ func dumpTenant(t failer, tv TenantReader) tenantDump {
 			td.samples[lset][s.T] = describe(s)
 		}
 	}
-	results, err := tv.ExemplarQuerier().Select(math.MinInt64, math.MaxInt64, []*labels.Matcher{matchAll()})
+	results, err := exemplarsOf(tv, math.MinInt64, math.MaxInt64, []*labels.Matcher{matchAll()})
 	require.NoError(t, err)
 	for _, r := range results {
 		for _, e := range r.Exemplars {
@@ -410,4 +411,12 @@ func (r *rig) dumpNow(tenants ...quorate.TenantID) dump {
 	v := r.view()
 	defer v.Close()
 	return dumpView(r.t, v, tenants...)
+}
+
+func exemplarsOf(of TenantReader, start, end int64, matchers ...[]*labels.Matcher) (all []exemplar.QueryResult, _ error) {
+	err := of.EachExemplars(start, end, matchers, func(r exemplar.QueryResult) error {
+		all = append(all, r)
+		return nil
+	})
+	return all, err
 }

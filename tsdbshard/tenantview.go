@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/prometheus/prometheus/model/exemplar"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/metadata"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/chunks"
@@ -23,8 +24,9 @@ import (
 // error, never left out. Deleted samples are left out, so there are no tombstones.
 type TenantReader interface {
 	tsdb.BlockReader
-	// ExemplarQuerier returns a reader of the tenant's exemplars.
-	ExemplarQuerier() storage.ExemplarQuerier
+	// EachExemplars calls each for the series that match all matchers of at least one of the sets, in any
+	// order. It passes their exemplars within [start, end], in milliseconds, ordered by time.
+	EachExemplars(start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error
 	// Metadata returns the metadata of one metric family, or of all if family is empty.
 	// The keys are the names under which it is stored: see wire.Metadata.
 	Metadata(family string) (map[string]metadata.Metadata, error)

@@ -73,7 +73,7 @@ func digestTenant(ctx context.Context, t *CanonicalTenant, say func(...any)) err
 	if statsErr == nil {
 		say(*stats.IndexPostingStats)
 	}
-	exemplars, exemplarsErr := t.ExemplarQuerier().Select(0, math.MaxInt64, []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, "job", "a.*")})
+	exemplars, exemplarsErr := exemplarsOf(t, 0, math.MaxInt64, []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, "job", "a.*")})
 	say(exemplars)
 	counted, countErr := t.CountLabels(ctx, []*labels.Matcher{labels.MustNewMatcher(labels.MatchNotEqual, "job", "ab")}, func(name, value string, series uint64) { say(name, value, series) })
 	say(counted)

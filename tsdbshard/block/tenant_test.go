@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/storage"
@@ -38,7 +39,7 @@ func TestExemplarsOfMatchingSeriesWithinTheRange(t *testing.T) {
 		{labels.MustNewMatcher(labels.MatchEqual, "__name__", "z")},
 	}
 	for _, tenant := range m.tenants() {
-		got, err := c.Tenant(tenant).ExemplarQuerier().Select(from, to, sets...)
+		got, err := exemplarsOf(c.Tenant(tenant), from, to, sets...)
 		require.NoError(t, err)
 		for _, s := range m.series {
 			list := slices.DeleteFunc(slices.Clone(s.exemplars), func(e Exemplar) bool { return e.T < from || e.T > to })
@@ -131,7 +132,7 @@ func TestAnUnknownTenantIsEmpty(t *testing.T) {
 		names, _ := selectAll(t, tenant, math.MinInt64, math.MaxInt64, nil, matchers)
 		require.Empty(t, names, name)
 	}
-	exemplars, err := tenant.ExemplarQuerier().Select(0, math.MaxInt64, nil)
+	exemplars, err := exemplarsOf(tenant, 0, math.MaxInt64, nil)
 	require.NoError(t, err)
 	require.Empty(t, exemplars)
 	stats, err := cardinality.StatsOf(t.Context(), tenant, "job", 10)
@@ -199,4 +200,12 @@ func TestAnEmptyBlockIsABlock(t *testing.T) {
 	chunks, err := d.AppendChunks(nil, 3, 0, math.MaxInt64)
 	require.NoError(t, err)
 	require.Empty(t, chunks)
+}
+
+func exemplarsOf(of *CanonicalTenant, start, end int64, matchers ...[]*labels.Matcher) (all []exemplar.QueryResult, _ error) {
+	err := of.EachExemplars(start, end, matchers, func(r exemplar.QueryResult) error {
+		all = append(all, r)
+		return nil
+	})
+	return all, err
 }

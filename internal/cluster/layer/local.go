@@ -62,11 +62,7 @@ func (l Local) Exemplars(ctx context.Context, tenant quorate.TenantID, start, en
 
 // EachExemplars is Exemplars for one series at a time.
 func (l Local) EachExemplars(tenant quorate.TenantID, start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error {
-	all, err := l.view.Tenant(tenant).ExemplarQuerier().Select(start, end, matchers...)
-	for i := 0; i < len(all) && err == nil; i++ {
-		err = each(all[i])
-	}
-	return err
+	return l.view.Tenant(tenant).EachExemplars(start, end, matchers, each)
 }
 
 // BytesOfExemplars returns the memory of the exemplars of a series, with a copy from merging them.

@@ -1,0 +1,73 @@
+package block
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/exemplar"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/quorate/quorate/internal/query/selection"
+	"github.com/quorate/quorate/internal/wire"
+)
+
+// EachExemplars calls each for the series that match all matchers of at least one of the sets, ordered by
+// their labels. It passes their exemplars within [start, end], in milliseconds, ordered by time.
+func (t *CanonicalTenant) EachExemplars(start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error {
+	return t.EachExemplarsAfter(func(storage.SeriesRef) int64 { return math.MinInt64 }, start, end, matchers, each)
+}
+
+// EachExemplarsAfter is EachExemplars for the exemplars of each series that are later than its own time, ms.
+func (t *CanonicalTenant) EachExemplarsAfter(timeOf func(storage.SeriesRef) int64, start, end int64, matchers [][]*labels.Matcher, each func(exemplar.QueryResult) error) error {
+	if t.entry.series == 0 {
+		return nil
+	}
+	matches, err := selection.Predicate(matchers)
+	if err != nil {
+		return err
+	}
+	index, err := t.Index()
+	if err != nil {
+		return err
+	}
+	var (
+		builder labels.ScratchBuilder
+		list    []Exemplar
+	)
+	return t.f.eachBlob(t.cache, pageExemplars, t.entry.firstSeries, t.lastSeries(), func(page int, number uint32, row []byte) error {
+		if list, err = readExemplars(list[:0], row); err != nil {
+			return t.f.at(pageExemplars, page, fmt.Errorf("series %d: %w", number, err))
+		}
+		ref := refOf(number - t.entry.firstSeries)
+		after := timeOf(ref)
+		list = slices.DeleteFunc(list, func(e Exemplar) bool { return e.T < start || e.T > end || e.T <= after })
+		if len(list) == 0 {
+			return nil
+		}
+		if err := index.Series(ref, &builder, nil); err != nil {
+			return err
+		}
+		lset := builder.Labels()
+		if !matches(lset) {
+			return nil
+		}
+		result := exemplar.QueryResult{SeriesLabels: lset}
+		for _, e := range list {
+			result.Exemplars = append(result.Exemplars, exemplar.Exemplar{
+				Labels: labelsOf(e.Labels), Value: math.Float64frombits(e.Bits), Ts: e.T, HasTs: true,
+			})
+		}
+		return each(result)
+	})
+}
+
+// labelsOf decodes canonical labels.
+func labelsOf(canonical []byte) labels.Labels {
+	var b labels.ScratchBuilder
+	for it := wire.IterLabels(canonical); it.Next(); {
+		b.Add(string(it.Name()), string(it.Value()))
+	}
+	return b.Labels()
+}
