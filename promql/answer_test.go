@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strconv"
@@ -16,7 +17,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/rules"
 	"github.com/prometheus/prometheus/storage"
+	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
@@ -56,6 +60,25 @@ func TestTheResultOfARuleHasFewLongLabels(t *testing.T) {
 	require.Len(t, result, 400)
 	_, err = s.api.Evaluate(t.Context(), quorate.AnonymousTenant, `label_join(`+long+`, "copy", "", "text")`, time.Unix(now, 0))
 	require.ErrorContains(t, err, "a rule may have 2 MiB")
+}
+
+// oneRule has a recording rule with a long label.
+type oneRule struct{ apiv1.RulesRetriever }
+
+func (oneRule) RuleGroups() []*rules.Group {
+	rule := rules.NewRecordingRule("a", &parser.NumberLiteral{}, labels.FromStrings("long", strings.Repeat("x", 2<<20)))
+	return []*rules.Group{rules.NewGroup(rules.GroupOptions{Rules: []rules.Rule{rule}, Opts: new(rules.ManagerOptions)})}
+}
+
+func TestARecordedListOfRulesKeepsItsMemory(t *testing.T) {
+	s, handler := newServer(t)
+	ctx, release := promql.KeepAnswers(promql.WithRules(t.Context(), oneRule{}))
+	answer := httptest.NewRecorder()
+	handler.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, "/api/v1/rules", http.NoBody))
+	require.Equal(t, http.StatusOK, answer.Code)
+	require.GreaterOrEqual(t, s.api.MemoryBytes(), int64(answer.Body.Len()))
+	release()
+	require.Zero(t, s.api.MemoryBytes())
 }
 
 func TestAnAnswerIsWholeOrTooLarge(t *testing.T) {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -157,6 +159,33 @@ func TestMemoryDoesNotGrowWithPartnersChangesOrTerms(t *testing.T) {
 	for _, text := range []string{`a / on () group_left topk(1, abs(a) % 1)`, `count_values("v", round(abs(a) % 1))`, chain} {
 		f.run(t, "sum("+text+")")
 		require.Less(t, f.peak, 15*pods*steps*valueBytes, text)
+	}
+}
+
+func TestLabelsAreReservedBeforeTheyAreBuilt(t *testing.T) {
+	const most = 8 << 20
+	f, long := podsFixture(t, 1000, 1, 1), strings.Repeat("x", 100_000)
+	f.add(t, `one{long="`+long+`"}`, 0, 1)
+	f.onTake = func(int) error {
+		if f.held > most {
+			return io.ErrShortBuffer
+		}
+		return nil
+	}
+	for _, text := range []string{
+		`a * on () group_left (long) one`,
+		`label_join(a, "` + long + `", "", "pod")`,
+		`label_replace(a, "b", "` + strings.Repeat("$1", 500) + `", "id", "(.*)")`,
+		`count_values without () ("` + long + `", a)`,
+		`histogram_quantiles(label_replace(a, "le", "1", "", ""), "` + long + `", 0.5)`,
+	} {
+		p := f.plan(t, text)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := p.Run(t.Context())
+		runtime.ReadMemStats(&after)
+		require.ErrorIs(t, err, io.ErrShortBuffer, text[:20])
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(4*most), text[:20])
 	}
 }
 
