@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/durable"
+	"github.com/quorate/quorate/internal/base/leaseclock"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
@@ -50,6 +51,7 @@ type Client struct {
 	current atomic.Pointer[Map]
 	moved   signal // signals that current was replaced
 	lease   *lease
+	outage  outage
 	tenants tenantCache
 	flights flights
 	// crowding notes whether requests find room for old samples.
@@ -286,9 +288,8 @@ func (c *Client) renew(ctx context.Context) error {
 		if err := waiting.On(ctx, timer.C); err != nil {
 			return err
 		}
-		attempt, cancel := context.WithTimeout(ctx, confirmTimeout)
-		err := c.ConfirmMap(attempt)
-		cancel()
+		err := c.confirmSoon(ctx)
+		c.outage.note(err, leaseclock.Now())
 		if err == nil {
 			timer.Reset(waiting.ToTick(renewEvery))
 		} else {

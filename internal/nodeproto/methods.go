@@ -64,6 +64,7 @@ const (
 	MethodArchiveCheck    Method[*CheckRequest, *AdminResponse]                   = "archive.check"
 
 	MethodNodeBeats       Method[*emptypb.Empty, *HeardResponse]          = "node.beats"
+	MethodNodeConfirm     Method[*emptypb.Empty, *emptypb.Empty]          = "node.confirm" // answers when the node has confirmed its map
 	MethodNodeTransfer    Method[*TransferRequest, *emptypb.Empty]        = "node.transfer"
 	MethodNodeChecksums   Method[*InspectRequest, *AdminResponse]         = "node.checksums"
 	MethodNodeReplicas    Method[*InspectRequest, *AdminResponse]         = "node.replicas"

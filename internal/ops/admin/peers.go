@@ -36,6 +36,7 @@ func (a *API) handlePeers(peers nodeproto.Port) {
 	nodeproto.MethodNodeLedgers.Handle(peers, func(_ context.Context, _ quorate.NodeID, tenant *wrapperspb.UInt64Value) (*nodeproto.AdminResponse, error) {
 		return shown(a.costs.localLedgers(quorate.TenantID(tenant.GetValue())), nil)
 	})
+	nodeproto.MethodNodeConfirm.Handle(peers, a.cluster.answerConfirm)
 	nodeproto.MethodNodeBeats.Handle(peers, a.cluster.answerBeats)
 	nodeproto.MethodNodeTransfer.Handle(peers, func(ctx context.Context, _ quorate.NodeID, r *nodeproto.TransferRequest) (*emptypb.Empty, error) {
 		return &emptypb.Empty{}, a.membership.handOver(ctx, quorate.ReplicaSetID(r.GetSet()), quorate.ReplicaID(r.GetReplica()))

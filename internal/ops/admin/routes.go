@@ -10,7 +10,7 @@ import (
 
 // The comments of this file become docs/admin-api.md; internal/testing/apiref describes their form.
 // Each function below Register is a section of that page. A route that can delete, shorten, remove or
-// give up something is wrapped in only.
+// give up something is wrapped in only. One that hides samples or ends a right is also wrapped in everywhere.
 
 // Register adds the endpoints to a listener's mux.
 func (a *API) Register(mux *http.ServeMux) {
@@ -156,7 +156,7 @@ func (a *API) tenantRoutes() endpoints {
 		//   - retention (required): a duration below that of its policy, or `0s` for the policy's.
 		// Required: tenant
 		// Commands: tenants retention
-		"POST /api/v1/admin/tenants/retention": only(a.tenants.setRetention, "tenant", "retention"),
+		"POST /api/v1/admin/tenants/retention": only(a.cluster.everywhere(a.tenants.setRetention), "tenant", "retention"),
 
 		// Places a tenant's later samples under another policy.
 		// Required: tenant, policy
@@ -172,12 +172,12 @@ func (a *API) tenantRoutes() endpoints {
 		// Frees an earlier name of a tenant. Senders that still use it write to another tenant from then on.
 		//   - tenant (required): the earlier name.
 		// Commands: tenants unalias
-		"POST /api/v1/admin/tenants/unalias": only(a.tenants.dropAlias, "tenant"),
+		"POST /api/v1/admin/tenants/unalias": only(a.cluster.everywhere(a.tenants.dropAlias), "tenant"),
 
 		// Deletes a tenant. It can be recovered for a week.
 		//   - tenant (required): its current name.
 		// Commands: tenants delete
-		"POST /api/v1/admin/tenants/delete": only(a.tenants.deleteTenant, "tenant"),
+		"POST /api/v1/admin/tenants/delete": only(a.cluster.everywhere(a.tenants.deleteTenant), "tenant"),
 
 		// Recovers a deleted tenant.
 		// Required: tenant
@@ -217,7 +217,7 @@ func (a *API) tokenRoutes() endpoints {
 		// Revokes a stored token. A token of the tokens file gets a 400: remove it there.
 		// Required: name
 		// Commands: tokens revoke
-		"POST /api/v1/admin/tokens/revoke": only(a.tokens.revokeToken, "name"),
+		"POST /api/v1/admin/tokens/revoke": only(a.cluster.everywhere(a.tokens.revokeToken), "name"),
 	}
 }
 
@@ -246,7 +246,7 @@ func (a *API) policyRoutes() endpoints {
 		//   - retention, replicas, shards, span, late_window, future_bound, local_for: as the [settings](config.md) `buckets.*`.
 		// Required: policy
 		// Commands: policies alter
-		"POST /api/v1/admin/policies/alter": only(a.policies.alterPolicy, "policy", "retention", "replicas", "shards", "span", "late_window", "future_bound", "local_for"),
+		"POST /api/v1/admin/policies/alter": only(a.cluster.everywhere(a.policies.alterPolicy), "policy", "retention", "replicas", "shards", "span", "late_window", "future_bound", "local_for"),
 
 		// Lets the days that retention has dropped take samples again, so that they can be imported.
 		//   - policy: its name (default `default`).
@@ -273,7 +273,7 @@ func (a *API) retentionRoutes() endpoints {
 		//   - undo: `true` undoes the last change. It excludes the four above.
 		// Required: tenant
 		// Commands: retention add, retention remove, retention replace, retention undo
-		"POST /api/v1/admin/retention": only(a.retention.change, "tenant", "add...", "remove...", "replace", "retention", "undo"),
+		"POST /api/v1/admin/retention": only(a.cluster.everywhere(a.retention.change), "tenant", "add...", "remove...", "replace", "retention", "undo"),
 
 		// Counts what such a change would hide or show again.
 		//   - tenant, add, remove, replace, retention, undo: as for `POST retention`.
@@ -308,7 +308,7 @@ func (a *API) retentionRoutes() endpoints {
 		// Removes those settings. A policy gets back its earlier value.
 		//   - tenant, policy: as for `leftovers`.
 		// Commands: leftovers remove
-		"POST /api/v1/admin/leftovers/remove": only(leftovers.serve(leftovers.tenancy.RemoveLeftovers), "tenant", "policy"),
+		"POST /api/v1/admin/leftovers/remove": only(a.cluster.everywhere(leftovers.serve(leftovers.tenancy.RemoveLeftovers)), "tenant", "policy"),
 	}
 }
 

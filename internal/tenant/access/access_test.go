@@ -46,6 +46,8 @@ func (metadata) Tenant(_ context.Context, name string) (t metasvc.Tenant, found 
 
 func (metadata) HasNamedTenants() bool { return true }
 
+func (metadata) RefreshMap(context.Context) {}
+
 func (metadata) TenantName(id quorate.TenantID) (string, bool) {
 	name, found := map[quorate.TenantID]string{1: "acme", 2: "globex"}[id]
 	return name, found

@@ -25,6 +25,8 @@ type Metadata interface {
 	Tenant(ctx context.Context, name string) (metasvc.Tenant, bool, error)
 	TenantName(id quorate.TenantID) (string, bool)
 	HasNamedTenants() bool
+	// RefreshMap makes the map current if its lease has expired, unless the node is cut off.
+	RefreshMap(ctx context.Context)
 }
 
 // Config configures a Control. All fields but File, DefaultTenant and Registerer are required.
@@ -85,7 +87,7 @@ func (c *Control) Identify(r *http.Request) error {
 }
 
 // Recheck returns an error of kind Unauthenticated or Forbidden if the sender of a long request has
-// lost what the request needs, or has got other selectors. It asks no other node, so it also works in a partition.
+// lost what the request needs, or has got other selectors. It needs no other node, so it also works in a partition.
 func (c *Control) Recheck(r *http.Request, need Need) error {
 	if err := c.recheck(r, need); quorate.KindOf(err) == quorate.Unauthenticated || quorate.KindOf(err) == quorate.Forbidden {
 		return err
@@ -93,7 +95,15 @@ func (c *Control) Recheck(r *http.Request, need Need) error {
 	return nil // other errors say nothing about the sender
 }
 
+// refresh keeps a node that was paused from judging and serving a request by its old map (PROTOCOL 9).
+func (c *Control) refresh(r *http.Request) {
+	if metadata := c.config.Metadata(); metadata != nil {
+		metadata.RefreshMap(r.Context())
+	}
+}
+
 func (c *Control) recheck(r *http.Request, need Need) error {
+	c.refresh(r)
 	from, err := c.identify(r)
 	if err != nil || from.token == nil {
 		return err
@@ -112,6 +122,7 @@ func (c *Control) recheck(r *http.Request, need Need) error {
 // names no tenant, admit adds the name of the token's only tenant to it, or else that of the
 // default tenant. The error is of kind Unauthenticated, Forbidden or Unavailable.
 func (c *Control) admit(r *http.Request, need Need) (sender, error) {
+	c.refresh(r)
 	from, err := c.identify(r)
 	_, secret := secretOf(r)
 	if refused, ok := errors.AsType[*refusal](err); ok && (refused.reason == reasonUnknown && secret || from.kind == "certificate" && from.token == nil) {
