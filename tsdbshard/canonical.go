@@ -41,6 +41,19 @@ type Sources struct {
 	Seal wire.Seal
 }
 
+// times returns the set's range, and extends it over the samples that it took before a cut (PROTOCOL 13).
+func (src Sources) times() quorate.TimeRange {
+	times := src.View.Bounds().Range
+	src.View.shard.mu.RLock()
+	newest := src.View.st.newest()
+	src.View.shard.mu.RUnlock()
+	if src.Base != nil && src.Base.file.Samples > 0 {
+		newest = max(newest, src.Base.file.MaxTime)
+	}
+	times.End = max(times.End, newest+1)
+	return times
+}
+
 // logicalSeries is one series of a sealed set.
 type logicalSeries struct {
 	checksum.Series
@@ -461,7 +474,7 @@ func Seal(ctx context.Context, src Sources, cfg Config, sealIndex uint64) (wire.
 }
 
 func writeCanonical(ctx context.Context, src Sources, cfg Config, sealIndex uint64) (file wire.SealedFile, sum [sha256.Size]byte, err error) {
-	header := block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: src.View.Bounds().Range}
+	header := block.CanonicalHeader{Set: cfg.Set, SealIndex: sealIndex, Range: src.times()}
 	path := filepath.Join(cfg.Dir, unsealedFileName)
 	sha, quick := sha256.New(), xxhash.New()
 	sink := &canonicalSink{hash: checksum.NewStream(io.MultiWriter(sha, quick)), g: gatherAll()}

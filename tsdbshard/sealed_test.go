@@ -236,3 +236,23 @@ func TestAFileHasNoChecksumUnderAnotherNameOrSeal(t *testing.T) {
 	_, _, err = ChecksumSealed(t.Context(), cfg, header.SealIndex, header.Range, other)
 	require.ErrorIs(t, err, ErrDamaged)
 }
+
+func TestProtocol13ASetIsSealedWithItsSamplesPastACut(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 100))
+	r.write(&batchOf(1, 1).float(metricA(), 10, 1).float(metricA(), 70, 2).Batch)
+	r.apply(wire.KindBounds, AppendBoundsCommand(nil, quorate.Bounds{Version: 2, Range: quorate.TimeRange{Start: 0, End: 50}}))
+	r.apply(wire.KindSeal, (&wire.Seal{Intent: 1}).Append(nil))
+	info, _ := r.shard.Sealed()
+	view, cfg := r.view(), Config{Dir: r.dir, Set: testSet}
+	defer view.Close()
+	file, err := WriteCanonical(t.Context(), Sources{View: view, Seal: info.Seal}, cfg, info.Index)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, file.Samples)
+	_, err = OpenSealed(cfg, info.Index, quorate.TimeRange{Start: 0, End: 50}, file)
+	require.ErrorIs(t, err, ErrDamaged, "reads would miss a sample")
+	for _, end := range []int64{71, 80} {
+		sealed, err := OpenSealed(cfg, info.Index, quorate.TimeRange{Start: 0, End: end}, file)
+		require.NoError(t, err)
+		require.NoError(t, sealed.Close())
+	}
+}

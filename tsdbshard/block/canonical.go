@@ -23,14 +23,14 @@ type Canonical struct {
 }
 
 // OpenCanonical opens a canonical block by its footer and directory and checks that it
-// has the wanted header. The last Release closes f. If OpenCanonical fails, f stays
+// has the wanted header, whose range may end later. The last Release closes f. If OpenCanonical fails, f stays
 // open. The error wraps ErrDamaged or ErrFormat.
 func OpenCanonical(f durable.File, want CanonicalHeader, options ...Option) (*Canonical, error) {
 	o, err := openFile(f, options)
 	if err != nil {
 		return nil, err
 	}
-	if got := &o.dir.header; got.kind != kindCanonical || got.canonical != want {
+	if got := &o.dir.header; got.kind != kindCanonical || !got.canonical.fits(want) {
 		return nil, fmt.Errorf("open block: %w: found a %v block of %+v, want a canonical block of %+v", ErrDamaged, got.kind, got.describe(), want)
 	}
 	return &Canonical{file: o}, nil

@@ -56,6 +56,13 @@ type CanonicalHeader struct {
 	Range quorate.TimeRange
 }
 
+// fits reports whether a block is the wanted one. A set that was cut is read up to the newest sample that it
+// ever had. Its block ends earlier if that sample is gone (PROTOCOL 13).
+func (h CanonicalHeader) fits(want CanonicalHeader) bool {
+	want.Range.End = min(want.Range.End, h.Range.End)
+	return h == want
+}
+
 // header is the body of a block's header page. The directory repeats it.
 type header struct {
 	kind      kind

@@ -108,7 +108,7 @@ func (rf *replicaFiles) absentBlocks(r *replica, shard *tsdbshard.Shard) (absent
 }
 
 func (rf *replicaFiles) openFile(set *metasvc.ReplicaSet, r *replica, file wire.SealedFile) (*tsdbshard.Sealed, error) {
-	return tsdbshard.OpenSealed(rf.shardConfig(r), set.Sealed.Index, set.Bounds.Range, file)
+	return tsdbshard.OpenSealed(rf.shardConfig(r), set.Sealed.Index, set.ReadRange(), file)
 }
 
 // verify returns nil if the canonical file is here and this process has built it,
@@ -150,7 +150,7 @@ func (r *replica) noteContent(name string, c content) {
 func (rf *replicaFiles) hasSealedSamples(ctx context.Context, set *metasvc.ReplicaSet, r *replica, name string) (wire.SealedFile, bool, error) {
 	c, known := r.contents[name]
 	if !known || c.index != set.Sealed.Index {
-		file, checksum, err := tsdbshard.ChecksumSealed(ctx, rf.shardConfig(r), set.Sealed.Index, set.Bounds.Range, name)
+		file, checksum, err := tsdbshard.ChecksumSealed(ctx, rf.shardConfig(r), set.Sealed.Index, set.ReadRange(), name)
 		if err != nil && !errors.Is(err, tsdbshard.ErrDamaged) {
 			return file, false, err
 		}

@@ -29,7 +29,7 @@ func (s *switcher) openRemote(set *metasvc.ReplicaSet, r *replica) error {
 		}
 		return nil
 	}
-	sealed, err := tsdbshard.OpenRemote(cfg, set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+	sealed, err := tsdbshard.OpenRemote(cfg, set.Sealed.Index, set.ReadRange(), set.Sealed.File)
 	if err == nil {
 		s.registry.serveSealed(r, sealed, false)
 	}

@@ -133,7 +133,7 @@ func (c *check) sealed(ctx context.Context, dir string, f found, names []string,
 // samples, the server reads it in place of a missing recorded one (PROTOCOL 14).
 func (c *check) unrecorded(ctx context.Context, path string, f found, set *metasvc.ReplicaSet, r *Replica) error {
 	cfg := tsdbshard.Config{Dir: filepath.Join(c.cfg.Dir, filepath.Dir(path)), Set: set.ID}
-	file, checksum, err := tsdbshard.ChecksumSealed(ctx, cfg, set.Sealed.Index, set.Bounds.Range, filepath.Base(path))
+	file, checksum, err := tsdbshard.ChecksumSealed(ctx, cfg, set.Sealed.Index, set.ReadRange(), filepath.Base(path))
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -199,7 +199,7 @@ func (k *Keeper) swap(set *metasvc.ReplicaSet, open *replicas.Replica) error {
 	if k.held("swap") {
 		return nil
 	}
-	sealed, err := tsdbshard.OpenSealed(k.rig.ShardConfig(set.ID), set.Sealed.Index, set.Bounds.Range, set.Sealed.File)
+	sealed, err := tsdbshard.OpenSealed(k.rig.ShardConfig(set.ID), set.Sealed.Index, set.ReadRange(), set.Sealed.File)
 	if err != nil {
 		return err
 	}
