@@ -66,7 +66,7 @@ func (f Format) Versions() Versions {
 	case 18:
 		return Versions{Metadata: 21, Entry: 2, Shard: 3, Block: 2}
 	case 19:
-		return Versions{Metadata: 22, Entry: 2, Shard: 3, Block: 2}
+		return Versions{Metadata: 22, Entry: 2, Shard: 4, Block: 2}
 	}
 	return nextVersions
 }

@@ -6,4 +6,4 @@ package quorate
 // tests upgrade clusters to it.
 const NewestFormat Format = 20
 
-var nextVersions = Versions{Metadata: 23, Entry: 3, Shard: 4, Block: 2}
+var nextVersions = Versions{Metadata: 23, Entry: 3, Shard: 5, Block: 2}

@@ -47,7 +47,7 @@ type Client struct {
 	logger  *slog.Logger
 	metrics *clientMetrics
 
-	written *Map // what the file has; only persist uses it
+	written atomic.Pointer[Map] // what the file has
 	current atomic.Pointer[Map]
 	moved   signal // signals that current was replaced
 	lease   *lease
@@ -92,11 +92,13 @@ func OpenClient(ctx context.Context, cfg ClientConfig) (*Client, error) {
 	if c.metrics, err = newClientMetrics(cfg.Registerer, c.MapCurrent, c.Map); err != nil {
 		return nil, fmt.Errorf("metadata client metrics: %w", err)
 	}
-	if c.written, err = c.load(); err != nil {
+	loaded, err := c.load()
+	if err != nil {
 		return nil, err
 	}
-	c.current.Store(c.written)
-	c.metrics.mapVersion.Set(float64(c.written.Version))
+	c.written.Store(loaded)
+	c.current.Store(loaded)
+	c.metrics.mapVersion.Set(float64(loaded.Version))
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	c.group, running = errgroup.WithContext(running)
@@ -315,13 +317,13 @@ func (c *Client) persist(ctx context.Context) error {
 	pause := time.NewTimer(c.cfg.PersistEvery)
 	defer pause.Stop()
 	for ctx.Err() == nil {
-		m, err := c.AwaitMap(ctx, c.written)
+		m, err := c.AwaitMap(ctx, c.written.Load())
 		if err != nil {
 			break
 		}
 		size, err := c.writeMap()
 		if err == nil {
-			c.written = m
+			c.written.Store(m)
 		}
 		pause.Reset(max(c.cfg.PersistEvery, time.Duration(size)*time.Second/mapBytesPerSecond))
 		select {
@@ -329,10 +331,18 @@ func (c *Client) persist(ctx context.Context) error {
 		case <-pause.C:
 		}
 	}
-	if c.Map() != c.written {
+	if c.Map() != c.written.Load() {
 		_, _ = c.writeMap() // writeMap has logged the error
 	}
 	return ctx.Err()
+}
+
+// AwaitMapFile waits until the map file has a version. The error is of kind Unavailable.
+func (c *Client) AwaitMapFile(ctx context.Context, version uint64) error {
+	if err := waiting.Until(ctx, renewAgain, func() bool { return c.cfg.Dir == "" || c.written.Load().Version >= version }); err != nil {
+		return replication.Unavailable(err, "write the copy of the map")
+	}
+	return nil
 }
 
 // writeMap writes the map file, and returns its size. It logs only the first of several

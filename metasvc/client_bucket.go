@@ -133,10 +133,21 @@ func (c *Client) ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (q
 // seconds. The error is of kind NotFound if the policy does not exist, and
 // otherwise Unavailable.
 func (c *Client) CutBucket(ctx context.Context, policy quorate.PolicyID) (at int64, err error) {
-	cut, err := replication.Propose[CutBucketResult](ctx, c.cfg.Leader, c.format(), CutBucket{Policy: policy})
+	return c.cut(ctx, CutBucket{Policy: policy})
+}
+
+// CutBucketSoon is CutBucket for an end within seconds. It does nothing if the bucket ends by then
+// anyway. It is refused if the policy has had too many cuts lately (PROTOCOL 50).
+func (c *Client) CutBucketSoon(ctx context.Context, policy quorate.PolicyID) error {
+	_, err := c.cut(ctx, CutBucket{Policy: policy, Soon: true})
+	return err
+}
+
+func (c *Client) cut(ctx context.Context, command CutBucket) (at int64, err error) {
+	cut, err := replication.Propose[CutBucketResult](ctx, c.cfg.Leader, c.format(), command)
 	if err := c.awaitProposal(ctx, cut.Index, err); err != nil {
 		return 0, err
 	}
-	c.logger.Info("bucket cut", "policy_id", policy, "bucket_id", cut.Bucket, "at", quorate.FormatTime(cut.At))
+	c.logger.Info("bucket cut", "policy_id", command.Policy, "bucket_id", cut.Bucket, "at", quorate.FormatTime(cut.At))
 	return cut.At, nil
 }

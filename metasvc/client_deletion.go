@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/wire"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/replication"
 )
 
@@ -42,4 +43,11 @@ func (c *Client) Delete(ctx context.Context, d wire.Deletion, sets []quorate.Rep
 		return 0, replication.Unavailable(err, "deletion %d is not known to be applied by every node", created.Deletion)
 	}
 	return created.Deletion, nil
+}
+
+// RemovedDeletions returns a number that changes whenever the record of a deletion is removed, and the
+// version of this node's metadata.
+func (c *Client) RemovedDeletions() (removed, version uint64) {
+	c.machine.Read(func(s *clusterstate.State) { removed, version = s.Last.Deletion-uint64(len(s.Deletions)), s.Index })
+	return removed, version
 }

@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
@@ -149,5 +151,30 @@ func TestNodesJoinAndLeaveThroughTheClient(t *testing.T) {
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+func TestProtocol50APolicyIsCutSoonOnlySixTimesADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startPaperCluster(t, nil)
+		defer p.close(t)
+		pass(passEvery)
+		p.leader.Must(t, clusterstate.ActivateFormat{Format: quorate.NewestFormat, Term: 1})
+		require.NoError(t, p.client.ConfirmMap(t.Context()))
+		for range 6 {
+			now := time.Now().UnixMilli()
+			require.NoError(t, p.client.CutBucketSoon(t.Context(), 1))
+			cut := p.client.Map().Bucket(1, now)
+			require.InDelta(t, now+5000, cut.Range.End, 1000)
+			require.NoError(t, p.client.CutBucketSoon(t.Context(), 1), "another caller asks for the same")
+			require.Equal(t, cut.Range, p.client.Map().Bucket(1, now).Range)
+			pass(time.Minute)
+		}
+		err := p.client.CutBucketSoon(t.Context(), 1)
+		require.True(t, OverBudget(err), err)
+		_, err = p.client.CutBucket(t.Context(), 1)
+		require.NoError(t, err, "an operator may still cut")
+		pass(24 * time.Hour)
+		require.NoError(t, p.client.CutBucketSoon(t.Context(), 1))
 	})
 }

@@ -2,7 +2,9 @@ package promql
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -20,8 +22,9 @@ type Admin interface {
 	// milliseconds since the epoch, of all series that match all matchers. After it
 	// returns nil, no query shows them.
 	DeleteSeries(ctx context.Context, tenant quorate.TenantID, mint, maxt int64, matchers ...*labels.Matcher) error
-	// CleanTombstones frees the space of deleted samples and returns when that is done.
-	CleanTombstones(ctx context.Context, tenant quorate.TenantID) error
+	// CleanTombstones removes the deleted samples from all nodes. It describes the copies that may still
+	// have them, such as backups.
+	CleanTombstones(ctx context.Context, tenant quorate.TenantID) (remaining []string, err error)
 }
 
 // adminPath is the path of these endpoints in Prometheus, below Prefix.
@@ -120,15 +123,29 @@ func changedTenant(ctx context.Context) (Tenant, error) {
 	return tenant, nil
 }
 
-// serveCleanTombstones responds after the space is free.
+const (
+	// remainingHeader names the copies that may still have erased samples. Prometheus' clients expect no body.
+	remainingHeader = "X-Quorate-Remaining-Copies"
+	// maxRemaining is how many of them it names. Proxies limit the size of headers, nginx to 4 KiB.
+	maxRemaining = 16
+)
+
+// serveCleanTombstones responds after the samples are gone from all nodes.
 func (a *API) serveCleanTombstones(w http.ResponseWriter, r *http.Request) {
 	if err := httpform.Check(r); err != nil {
 		a.refuse(w, err)
 		return
 	}
 	tenant, err := changedTenant(r.Context())
+	var remaining []string
 	if err == nil && tenant.Found {
-		err = a.config.Admin.CleanTombstones(r.Context(), tenant.ID)
+		remaining, err = a.config.Admin.CleanTombstones(r.Context(), tenant.ID)
+	}
+	if more := len(remaining) - maxRemaining; more > 0 {
+		remaining = append(remaining[:maxRemaining], fmt.Sprintf("%d more that quorate ctl tenants clean-tombstones lists", more))
+	}
+	if len(remaining) > 0 {
+		w.Header().Set(remainingHeader, strings.Join(remaining, ", "))
 	}
 	a.done(w, err)
 }

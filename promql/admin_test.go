@@ -41,9 +41,9 @@ func (a *admin) DeleteSeries(_ context.Context, tenant quorate.TenantID, mint, m
 	return a.failure
 }
 
-func (a *admin) CleanTombstones(_ context.Context, tenant quorate.TenantID) error {
+func (a *admin) CleanTombstones(_ context.Context, tenant quorate.TenantID) ([]string, error) {
 	a.asked = append(a.asked, fmt.Sprintf("clean tenant %v", tenant))
-	return a.failure
+	return nil, a.failure
 }
 
 // expects fails the test unless exactly these requests were made since the last call.

@@ -127,11 +127,14 @@ func (s *guardedLog) StoreLogs(logs []*raft.Log) error {
 }
 
 // DeleteRange implements raft.LogStore.
-func (s *guardedLog) DeleteRange(from, to uint64) error {
+func (s *guardedLog) DeleteRange(from, to uint64) error { return s.guarded(from, to, s.deleteRange) }
+
+// guarded deletes entries by a function, and stops the replica if that fails.
+func (s *guardedLog) guarded(from, to uint64, remove func(from, to uint64) error) error {
 	if err := s.guard.err(); err != nil {
 		return err
 	}
-	if err := s.deleteRange(from, to); err != nil {
+	if err := remove(from, to); err != nil {
 		err = fmt.Errorf("delete log entries %d to %d: %w", from, to, err)
 		s.guard.fail(err)
 		return err
@@ -149,13 +152,19 @@ func (s *guardedLog) deleteRange(from, to uint64) error {
 			return err
 		}
 	}
+	if to < last {
+		return s.Log.DeleteRange(from, to)
+	}
+	return s.deleteEnd(from, to)
+}
+
+// deleteEnd deletes entries up to the log's last one.
+func (s *guardedLog) deleteEnd(from, to uint64) error {
 	if err := s.Log.DeleteRange(from, to); err != nil {
 		return err
 	}
-	if to >= last {
-		s.roster.truncated(from, to)
-		s.catchUp.truncated(from)
-	}
+	s.roster.truncated(from, to)
+	s.catchUp.truncated(from)
 	return nil
 }
 

@@ -392,3 +392,22 @@ func TestACommittedDeletionWithABlankMatcherIsApplied(t *testing.T) {
 		require.NoError(t, r.shard.Close())
 	}
 }
+
+func TestProtocol50AShardRemembersTheTenantsOfItsDeletes(t *testing.T) {
+	r := newRig(t, t.TempDir(), openRange(0, 100))
+	r.write(&batchOf(1, 1).float(metricA(), 1, 1).Batch, &batchOf(2, 1).float(metricA(), 1, 1).Batch)
+	has := func(tenant quorate.TenantID) bool {
+		deleted, err := r.shard.HasDeletions(tenant)
+		require.NoError(t, err)
+		return deleted
+	}
+	r.delete(0, 100, named("none"))
+	require.False(t, has(1))
+	r.delete(0, 100, named("a"))
+	for _, next := range []func(){func() {}, r.flush, r.reopen} {
+		next()
+		require.True(t, has(1))
+		require.False(t, has(2))
+	}
+	require.Empty(t, r.shard.st.tombstones)
+}

@@ -59,7 +59,7 @@ func (s *Shard) Freeze() (quorate.Frozen, error) {
 	st.freezeLive()
 	f := &frozenState{
 		shard: s, st: st, generation: s.generation, applied: st.applied,
-		base: manifest.Manifest{Bounds: st.bounds, Seal: st.seal, Next: st.table.Next(), LastWrite: st.lastWrite},
+		base: manifest.Manifest{Bounds: st.bounds, Seal: st.seal, Next: st.table.Next(), LastWrite: st.lastWrite, DeletedFrom: st.tenantsWithDeletions()},
 		src: deltaSource{
 			set: s.cfg.Set, lo: st.manifestIndex, frozen: st.frozen, tombstones: st.tombstones,
 			firstRef: st.filesNext, catalog: st.table.Catalog(),
@@ -261,6 +261,7 @@ func (f *frozenState) Published() {
 		st.filesNext = f.src.catalog.Next()
 		f.file = nil // now owned by the state
 	}
+	st.deletedFrom = st.tenantsWithDeletions()
 	st.tombstones = neededTombstones(st.tombstones, st.files, st.frozen)
 	s.setTombstones(st.tombstones)
 	if f.compact {

@@ -34,7 +34,7 @@ func (s *Shard) loadState(ctx context.Context, payload []byte, index uint64) (_ 
 	st := &state{
 		bounds: m.Bounds, seal: m.Seal, applied: index, loadedIndex: index, manifestIndex: index,
 		lastWrite: m.LastWrite, changes: newChanges(m.Bounds.Range), refusals: refusals{after: index}, table: seriestable.New(), live: &memcache{},
-		tombstones: tombstone.List(nil).With(m.Tombstones...),
+		tombstones: tombstone.List(nil).With(m.Tombstones...), deletedFrom: m.DeletedFrom,
 	}
 	defer func() {
 		if err != nil {

@@ -34,7 +34,7 @@ type blockCopier struct {
 // copyAll returns the manifest of the copies.
 func (c *blockCopier) copyAll(ctx context.Context) (*manifest.Manifest, error) {
 	old := c.survey.manifest
-	m := &manifest.Manifest{Bounds: old.Bounds, Seal: old.Seal, LastWrite: old.LastWrite}
+	m := &manifest.Manifest{Bounds: old.Bounds, Seal: old.Seal, LastWrite: old.LastWrite, DeletedFrom: old.DeletedFrom}
 	c.tenants = make(map[quorate.TenantID]bool)
 	for _, e := range old.Files {
 		copied, err := c.copyBlock(ctx, e)

@@ -22,6 +22,8 @@ type state struct {
 	applied uint64         // index of the last entry applied
 	// lastWrite is the index of the last entry that stored a sample or an exemplar.
 	lastWrite uint64
+	// deletedFrom has at least the tenants of the tombstones that are gone; see tenantsWithDeletions.
+	deletedFrom []quorate.TenantID
 	// loadedIndex is the index of the manifest from which the state was loaded. Entries
 	// at or below it are in the files (PROTOCOL 21).
 	loadedIndex uint64

@@ -75,6 +75,25 @@ func TestAnImportFromTheArchiveUndoesADeletion(t *testing.T) {
 	}
 }
 
+func TestAnImportFromABackupUndoesAnErasure(t *testing.T) {
+	t.Parallel()
+	s, m, server := archivedServer(t)
+	m.succeeds(t, "backups create brief --keep=30d")
+	status, text := server.RequestAdmin(t, http.MethodPost, "/api/v1/admin/tsdb/delete_series?match[]=m", nil)
+	require.Equal(t, http.StatusNoContent, status, text)
+	require.Regexp(t, `^the deleted series of tenant anonymous are erased
+may still be in: points until 2025-06-19T\S+
+may still be in: backup brief until 2025-07-11T\S+
+may still be in: backup good until it is removed
+$`, m.succeeds(t, "tenants clean-tombstones anonymous"))
+	m.succeeds(t, "backups create after")
+	for _, step := range []struct{ backup, want string }{{"after", "[]"}, {"good", "[map[] 16]"}} {
+		output, code := runLine(t, "import --state= --url=http://%s --backup=%s %s", m.HTTPAddr(), step.backup, s.Archive.URL)
+		require.Zero(t, code, output)
+		require.Equal(t, step.want, samplesOf(t, server), step.backup)
+	}
+}
+
 func TestAnImportFromTheArchiveUndoesAShortRetention(t *testing.T) {
 	t.Parallel()
 	s, m, _ := archivedServer(t)

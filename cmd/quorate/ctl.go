@@ -35,7 +35,7 @@ type ctlCommand struct {
 	Restore     ctlRestore     `cmd:"" help:"A cluster that was restored from an archive: finish."`
 	Nodes       ctlNodes       `cmd:"" help:"Nodes: list, describe, drain, undrain, remove, ok-to-stop."`
 	Format      ctlFormat      `cmd:"" help:"Show the format of stored data, and the nodes that hold back a newer one."`
-	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, ledger, describe, create, limits, retention, move, rename, unalias, delete, recover."`
+	Tenants     ctlTenants     `cmd:"" help:"Tenants: list, top, ledger, describe, create, limits, retention, move, rename, unalias, delete, recover, clean-tombstones."`
 	Metrics     ctlMetrics     `cmd:"" help:"Cost and use of metrics: list, describe, savings."`
 	Retention   ctlRetention   `cmd:"" help:"Retention of a tenant and its series: show, add, remove, replace, undo, confirm, end-grace."`
 	Leftovers   ctlLeftovers   `cmd:"" help:"Settings that have left the tenants file and are still in force: list, keep, remove."`

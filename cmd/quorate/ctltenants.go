@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/cluster/eraser"
 	"github.com/quorate/quorate/internal/ops/admin"
 )
 
@@ -23,6 +24,8 @@ type ctlTenants struct {
 	Unalias   ctlTenantsUnalias   `cmd:"" help:"Free an earlier name of a tenant."`
 	Delete    ctlTenantsDelete    `cmd:"" help:"Delete a tenant. It can be recovered for a week."`
 	Recover   ctlTenantsRecover   `cmd:"" help:"Recover a deleted tenant."`
+
+	CleanTombstones ctlTenantsClean `cmd:"" help:"Erase the deleted series of a tenant from all nodes, and list the backups that may still have them."`
 }
 
 // tenantArgument is the argument for a tenant.
@@ -221,6 +224,19 @@ func (c *ctlTenantsRecover) run(ctx context.Context, p process) error {
 			return "was not deleted: nothing has changed"
 		}
 		return "is recovered with its samples"
+	})
+}
+
+type ctlTenantsClean struct{ tenantArgument }
+
+func (c *ctlTenantsClean) run(ctx context.Context, p process) error {
+	var copies []eraser.Copy
+	return c.tell(ctx, p, "tenants/clean-tombstones", url.Values{"tenant": {c.Tenant}}, &copies, func() string {
+		lines := []string{"the deleted series of tenant " + c.Tenant + " are erased"}
+		for _, remaining := range copies {
+			lines = append(lines, "may still be in: "+remaining.String())
+		}
+		return strings.Join(lines, "\n")
 	})
 }
 

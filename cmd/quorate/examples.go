@@ -92,6 +92,7 @@ quorate ctl tenants rename acme globex
 quorate ctl tenants unalias acme
 quorate ctl tenants delete acme
 quorate ctl tenants recover acme
+quorate ctl tenants clean-tombstones acme
 
 quorate ctl metrics list --unused
 quorate ctl metrics list --unused --days=30

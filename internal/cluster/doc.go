@@ -6,5 +6,6 @@
 // cluster (declared), whether a set has enough good replicas (health), where replicas
 // should be (placement), what they take on a node (footprint), how their files are
 // copied (copies), and the copies of each node's use of metrics (usesync).
+// Package eraser removes deleted samples from all disks.
 // Package fitness finds the nodes that are slow or keep crashing.
 package cluster

@@ -45,7 +45,7 @@ func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 		Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry,
 		SendsDeltas: func() bool { return meta.Map().Format() >= block.DeltasFormat },
 	})
-	d.deleter = deleter.New(deleter.Config{Router: d.router, Meta: meta, Replicas: n.open, Index: d.Reader, Compact: n.replicas.Compact, Registerer: registry})
+	d.deleter = deleter.New(deleter.Config{Router: d.router, Meta: meta, Replicas: n.open, Index: d.Reader, Registerer: registry})
 	return d
 }
 

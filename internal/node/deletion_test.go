@@ -43,7 +43,7 @@ func TestDeletedSeriesAreGoneFromOpenAndSealedBuckets(t *testing.T) {
 	testwait.Until(t, "the files without the deleted samples to replace the others", func() error {
 		samples := uint64(0)
 		for _, set := range n.replicas.Sets() {
-			if set.Record.Sealed != nil {
+			if set.Record.Sealed != nil && set.Record.Bounds.Range.Start == start.UnixMilli() {
 				samples += set.Record.Sealed.File.Samples
 			}
 		}

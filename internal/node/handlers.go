@@ -71,6 +71,7 @@ type gateway struct {
 	options  Options
 	client   *metasvc.Client
 	data     *dataPath
+	admin    promql.Admin
 	limits   *tenantLimits
 	pairs    *hatracker.Tracker
 	rules    *ruleService
@@ -236,7 +237,7 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 		Canceled:     access.AuditTenant,
 		Use:          g.use.table,
 		Reports:      g.use.reports,
-		Admin:        g.data.deleter,
+		Admin:        g.admin,
 		EnableAdmin:  s.HTTP.EnableAdminAPI,
 		CORSOrigin:   s.HTTP.CORSOrigin,
 		Tenancy:      tenancyOf(s),

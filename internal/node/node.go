@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/archive/store"
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/base/instruments"
+	"github.com/quorate/quorate/internal/cluster/eraser"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/replicas"
@@ -90,6 +91,7 @@ type Node struct {
 	archive    *archiver
 	replicas   *lifecycle.Manager
 	data       *dataPath
+	eraser     *eraser.Eraser
 	memory     memory.Ledger
 	pairs      *hatracker.Tracker
 	vitals     *vitals.Recorder
@@ -241,6 +243,8 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 		return err
 	}
 	n.background.Go(func() { n.archive.backups.Run(background) })
+	n.eraser = n.newEraser()
+	n.eraser.Register(n.member.port)
 	n.use = n.openUse(newNode)
 	n.operation = n.newAdmin(background)
 	var metrics instruments.Set
@@ -286,7 +290,7 @@ func (n *Node) newAdmin(ctx context.Context) *admin.API {
 		Report: func() problems.Report { return own.report(ctx) }, Now: n.options.Now, Logger: n.logger,
 		Queries: n.handlers, TenantsFile: n.reloader.tenantsFile, TokensFile: n.listeners.access.File(), Stopping: n.status.stopping.Load,
 		Backups: n.archive.backups, Archives: n.archive.mount, Metrics: n.use.reports, TokensRequired: n.listeners.access.Required,
-		TryCertificates: n.certificates().tryNow, Crashing: n.member.fitness.KeepsCrashing,
+		TryCertificates: n.certificates().tryNow, Crashing: n.member.fitness.KeepsCrashing, Eraser: n.eraser,
 	})
 }
 
@@ -362,6 +366,7 @@ func (n *Node) serve() error {
 		followers: newFollowers(n.data.Reader, n.meta.Client, n.limits, n.listeners.access, n.use, n.handlers, &n.settings, n.logger),
 	}
 	g := &gateway{
+		admin:    deletions{n.data.deleter, n.eraser},
 		settings: &n.settings, live: n.live, options: n.options, client: n.meta.Client, data: n.data,
 		limits: n.limits, pairs: n.pairs, rules: n.rules, meter: n.costs.Meter, use: n.use, vitals: n.vitals,
 		memory: &n.memory, fitness: n.member.fitness, handlers: n.handlers, routes: routes,

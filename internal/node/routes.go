@@ -354,9 +354,9 @@ func (t *routeTable) adminRoutes() []route {
 	// Answer: an empty 204.
 
 	// POST, PUT /api/v1/admin/tsdb/clean_tombstones
-	// Frees the disk space of the tenant's deleted samples, and waits for that.
+	// [Erases](api.md#erase-deleted-series) the tenant's deleted samples from all nodes, and waits for that.
 	// Section: Deleting series
-	// Answer: an empty 204.
+	// Answer: an empty 204. The header `X-Quorate-Remaining-Copies` names the backups that may still have them.
 
 	// POST, PUT /api/v1/admin/tsdb/snapshot
 	// Prometheus has this route, but Quorate makes no snapshots. Use [backups](backup.md) or an [export](export.md).

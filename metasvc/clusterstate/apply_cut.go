@@ -1,6 +1,10 @@
 package clusterstate
 
-import "github.com/quorate/quorate"
+import (
+	"slices"
+
+	"github.com/quorate/quorate"
+)
 
 // maxClock is the highest clock (ms) that a proposer may send. It is far from
 // overflow.
@@ -8,6 +12,17 @@ const maxClock = 1 << 53
 
 // second is a second in ms.
 const second = 1000
+
+const (
+	// cutSoonFormat is the first format with CutBucket.Soon.
+	cutSoonFormat quorate.Format = 19
+	// cutSoonLead is how long (ms) a bucket goes on after such a cut. The next one opens meanwhile.
+	cutSoonLead = 5 * second
+	// maxCuts is the number of a policy's cuts within cutsWindow (ms) from which such a cut is refused.
+	// Each cut adds a bucket, which stays in the metadata for the whole retention.
+	maxCuts    = 6
+	cutsWindow = 24 * 3600 * second
+)
 
 // A cut (PROTOCOL 13) moves a bucket's end: at once in the map, and by a bounds
 // entry in each set's own log. The time after the new end is planned like any gap,
@@ -30,6 +45,9 @@ func (c CutBucket) apply(s *State, term uint64) any {
 	case c.Now < 0 || c.Now > maxClock:
 		return Refuse(ReasonInvalid, "policy %q: a clock at %s cannot cut", policy.Name, quorate.FormatTime(c.Now))
 	}
+	if c.Soon {
+		return s.cutSoon(policy, c.Now, term)
+	}
 	at := policy.CutTime(c.Now)
 	if b := s.CutBefore(c.Policy, at); b != nil { // this command was sent twice
 		return CutBucketResult{Index: s.Index, Bucket: b.ID, At: at}
@@ -40,7 +58,37 @@ func (c CutBucket) apply(s *State, term uint64) any {
 			return CutBucketResult{Index: s.Index, Bucket: b.ID, At: at}
 		}
 	}
-	bucket := s.BucketAt(c.Policy, at)
+	return s.cut(policy, at, term)
+}
+
+// cutSoon ends the bucket that takes samples at now, unless that ends soon anyway.
+func (s *State) cutSoon(policy *Policy, now int64, term uint64) any {
+	at := fullSecond(now + cutSoonLead)
+	current := s.BucketAt(policy.ID, now)
+	if current == nil {
+		return Refuse(ReasonBusy, "no bucket of policy %q covers %s: there is nothing to cut", policy.Name, quorate.FormatTime(now))
+	}
+	if current.Range.End <= at {
+		return CutBucketResult{Index: s.Index, Bucket: current.ID, At: current.Range.End}
+	}
+	var cuts []int64
+	for _, b := range ByKey(s.Buckets) {
+		if b.Policy == policy.ID && b.Cut && b.Range.End > now-cutsWindow {
+			cuts = append(cuts, b.Range.End)
+		}
+	}
+	if len(cuts) >= maxCuts {
+		slices.Sort(cuts)
+		again := min(cuts[len(cuts)-maxCuts]+cutsWindow, current.Range.End)
+		return Refuse(ReasonBudget, "the buckets of policy %q were cut %d times in 24 hours, and the limit is %d: repeat the request after %s",
+			policy.Name, len(cuts), maxCuts, quorate.FormatTime(again))
+	}
+	return s.cut(policy, at, term)
+}
+
+// cut makes a time the end of the bucket that covers it.
+func (s *State) cut(policy *Policy, at int64, term uint64) any {
+	bucket := s.BucketAt(policy.ID, at)
 	switch {
 	case bucket == nil:
 		return Refuse(ReasonBusy, "no bucket of policy %q covers %s: there is nothing to cut", policy.Name, quorate.FormatTime(at))
@@ -88,9 +136,11 @@ func (s *State) beginBounds(set *ReplicaSet, term uint64) IntentResult {
 
 // CutTime returns the earliest end (ms) that a cut at now can give a bucket. It is a full second.
 func (p *Policy) CutTime(now int64) int64 {
-	at := max(p.reach(now), p.Reach)
-	return at + (second-at%second)%second
+	return fullSecond(max(p.reach(now), p.Reach))
 }
+
+// fullSecond rounds a time (ms) up.
+func fullSecond(at int64) int64 { return at + (second-at%second)%second }
 
 // reach returns a time (ms) after every sample that the policy can have accepted.
 // It includes what any node accepts while a map that is current now remains

@@ -55,6 +55,9 @@ type CutBucket struct {
 	// leader fills in both (Controller.Decide). In any other term, the command is
 	// refused.
 	Term uint64
+	// Soon ends the bucket within seconds instead, although it may have later samples. A tenant
+	// can cause such a cut, so it has a budget (PROTOCOL 50).
+	Soon bool `since:"22"`
 }
 
 // BeginBounds begins to give a set the new bounds of its cut bucket, if another

@@ -154,6 +154,9 @@ func FormatFor(c Command) quorate.Format {
 	if confines(c) {
 		return selectorsFormat
 	}
+	if cut, ok := c.(CutBucket); ok && cut.Soon {
+		return cutSoonFormat
+	}
 	return c.Type().Since()
 }
 

@@ -35,7 +35,7 @@ func TestEncodingsKeepTheirBytes(t *testing.T) {
 			}
 			encoded := clusterstate.EncodeCommand(command)
 			add(fmt.Sprintf("command %s, %s", c.Type(), v.form), encoded)
-			for _, format := range []quorate.Format{7, 10, 14} { // those that added a field to a command
+			for _, format := range []quorate.Format{7, 10, 14, 19} { // those that added a field to a command
 				if newer := clusterstate.AppendCommand(nil, command, format.Versions().Metadata); len(newer) > len(encoded) {
 					encoded = newer
 					add(fmt.Sprintf("command %s in format %d, %s", c.Type(), format, v.form), encoded)

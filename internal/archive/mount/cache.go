@@ -270,6 +270,24 @@ func (c *cache) forget(file uint64) {
 	}
 }
 
+// clear removes all pieces, also from the file. It does nothing while a slot is being filled.
+func (c *cache) clear() (cleared bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.ContainsFunc(c.slots, func(s slot) bool { return s.filling }) {
+		return false, nil
+	}
+	for at := range c.slots {
+		c.evictLocked(at)
+	}
+	c.slots = nil
+	c.metrics.cached.Set(0)
+	if c.file == nil {
+		return true, nil
+	}
+	return true, c.file.Truncate(0)
+}
+
 // capacity returns how many pieces fit.
 func (c *cache) capacity() int {
 	c.mu.Lock()

@@ -113,6 +113,16 @@ func (m *Mount) fitCache() {
 	}
 }
 
+// ClearCache empties the cache. Its file has pages of replaced files until their slots are used again.
+func (m *Mount) ClearCache(ctx context.Context) error {
+	var failed error
+	err := waiting.Until(ctx, 10*time.Millisecond, func() (cleared bool) {
+		cleared, failed = m.cache.clear()
+		return cleared
+	})
+	return errors.Join(err, failed)
+}
+
 // needsOrigin reports whether the metadata know a set that only the origin may have.
 func (m *Mount) needsOrigin() bool {
 	current := m.cfg.Map()

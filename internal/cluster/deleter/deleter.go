@@ -48,10 +48,6 @@ type Config struct {
 	Meta     Meta
 	Replicas *replicas.Registry
 	Index    Index
-	// Compact makes an open set of this node rewrite its samples without the deleted
-	// ones, and returns when that is done. If the set is not open any more, it returns
-	// at once. CleanTombstones uses it for sets that have a log.
-	Compact func(ctx context.Context, set quorate.ReplicaSetID) error
 	// Timeout bounds one deletion with all its retries. Zero means 25 s.
 	Timeout time.Duration
 	// Registerer registers the metrics; nil means that they are not exported.
@@ -64,7 +60,6 @@ type Deleter struct {
 	meta      Meta
 	replicas  *replicas.Registry
 	index     Index
-	compact   func(ctx context.Context, set quorate.ReplicaSetID) error
 	timeout   time.Duration
 	deletions *prometheus.CounterVec
 }
@@ -73,7 +68,7 @@ type Deleter struct {
 func New(c Config) *Deleter {
 	set := new(instruments.Set)
 	d := &Deleter{
-		router: c.Router, meta: c.Meta, replicas: c.Replicas, index: c.Index, compact: c.Compact,
+		router: c.Router, meta: c.Meta, replicas: c.Replicas, index: c.Index,
 		timeout:   cmp.Or(c.Timeout, 25*time.Second),
 		deletions: set.CounterVec("quorate_router_deletions_total", "Requests to delete series, by result; one that failed may have deleted some samples.", "result"),
 	}
@@ -84,8 +79,7 @@ func New(c Config) *Deleter {
 	return d
 }
 
-// Register registers the handlers of the deletions and compactions that other nodes forward.
+// Register registers the handler of the deletions that other nodes forward.
 func (d *Deleter) Register(h nodeproto.Handlers) {
 	nodeproto.MethodSetDelete.Handle(h, d.handleDelete)
-	nodeproto.MethodSetCompact.Handle(h, d.handleCompact)
 }

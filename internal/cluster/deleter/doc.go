@@ -1,4 +1,4 @@
-// Package deleter deletes samples from open and sealed sets, and frees their space.
+// Package deleter deletes samples from open and sealed sets, and rewrites sealed sets without them.
 // DESIGN.md explains the choices.
 //
 // Invariants:

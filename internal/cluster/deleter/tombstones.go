@@ -11,10 +11,9 @@ import (
 	"github.com/quorate/quorate/metasvc"
 )
 
-// CleanTombstones frees the space of a tenant's deleted samples, and returns when that
-// is done. Open sets rewrite their samples. Sealed sets are replaced, one after the
-// other, by new files without the deleted samples. Deleted samples of other tenants in
-// the same sets are freed too. The error is NotFound for an unknown tenant, and
+// CleanTombstones replaces the sealed sets on which the metadata have deletions of a tenant, one after
+// the other, by new files without the deleted samples. Deleted samples of other tenants in
+// the same sets are left out too. The error is NotFound for an unknown tenant, and
 // otherwise Unavailable. Sets that were finished before an error stay so.
 func (d *Deleter) CleanTombstones(ctx context.Context, tenant quorate.TenantID) error {
 	record, m, err := d.meta.TenantMap(ctx, tenant)
@@ -23,23 +22,11 @@ func (d *Deleter) CleanTombstones(ctx context.Context, tenant quorate.TenantID) 
 	}
 	shards, _ := d.router.ShardsFor(&record, m, math.MinInt64, math.MaxInt64)
 	for _, shard := range shards {
-		if err := d.cleanShard(ctx, m, shard, tenant); err != nil {
-			return fmt.Errorf("clean tombstones of shard %d of %v: %w", shard.Base.Shard, shard.Base.Bounds.Range, err)
-		}
-	}
-	return nil
-}
-
-func (d *Deleter) cleanShard(ctx context.Context, m *metasvc.Map, shard router.Shard, tenant quorate.TenantID) error {
-	if shard.Base.State == metasvc.ReplicaSetSealed && deletesOf(m, shard.Base.ID, tenant) {
-		return d.rewrite(ctx, shard.Base, shard.Overlay) // with what was deleted from the overlay
-	}
-	for _, set := range []*metasvc.ReplicaSet{shard.Base, shard.Overlay} {
-		if set == nil || set.State != metasvc.ReplicaSetOpen {
+		if !deletesOf(m, shard.Base.ID, tenant) {
 			continue
 		}
-		if err := d.compactSet(ctx, set.ID); err != nil {
-			return err
+		if err := d.rewrite(ctx, shard.Base, shard.Overlay); err != nil {
+			return fmt.Errorf("clean tombstones of shard %d of %v: %w", shard.Base.Shard, shard.Base.Bounds.Range, err)
 		}
 	}
 	return nil

@@ -126,7 +126,7 @@ func (rm *remover) clear(ctx context.Context, set *metasvc.ReplicaSet, r *replic
 
 // discardCold moves the file of a replica that is now read from the archive to the trash.
 func (rm *remover) discardCold(set *metasvc.ReplicaSet, r *replica) error {
-	entry, err := rm.trash.NewEntry(r.set, r.id)
+	entry, err := rm.newEntry(set, r)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -14,7 +13,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/raftset"
 )
@@ -361,52 +359,4 @@ func (f *flusher) flushForShutdown(ctx context.Context) {
 	case report.Sets > 0:
 		f.logger.Info("flushed before the shutdown", "sets", report.Sets, "took", report.Took)
 	}
-}
-
-// Compact makes the shard of an open set rewrite its blocks without the deleted
-// samples, and waits for the result. A sealed file has no deleted samples from its log.
-func (m *Manager) Compact(ctx context.Context, set quorate.ReplicaSetID) error {
-	m.table.mu.Lock()
-	r := m.table.replicas[set]
-	if r == nil || r.group == nil {
-		defer m.table.mu.Unlock()
-		if r != nil && r.sealed != nil {
-			return nil
-		}
-		return fmt.Errorf("set %v: %w", set, raftset.ErrStopped)
-	}
-	group, shard := r.group, r.shard
-	m.table.mu.Unlock()
-	err := compact(ctx, shard, group)
-	if err != nil { // as on an idle follower, or if the caller has gone
-		r.leftCompaction.Store(true)
-	}
-	return err
-}
-
-// compactable is the part of a tsdbshard.Shard that Compact needs. rewriter is the part
-// of a raftset.Group that it needs.
-type (
-	compactable interface {
-		RequestCompaction()
-		CompactionDue() bool
-		Merge(ctx context.Context) (bool, error)
-	}
-	rewriter interface {
-		Flush(ctx context.Context) error
-		Rewrite(ctx context.Context) error
-	}
-)
-
-// compact requests a compaction and returns when it is published. The next flush that freezes the
-// shard does it, or plans a merge that a later one publishes.
-func compact(ctx context.Context, shard compactable, group rewriter) error {
-	shard.RequestCompaction()
-	err := group.Flush(ctx)
-	for err == nil && shard.CompactionDue() {
-		if _, err = shard.Merge(ctx); err == nil {
-			err = group.Rewrite(ctx)
-		}
-	}
-	return err
 }

@@ -1,8 +1,6 @@
 package lifecycle
 
 import (
-	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -113,54 +111,4 @@ func TestADamagedFileIsServedWhenTheLogIsGoneAndTheBlocksAreNot(t *testing.T) {
 			t.Errorf("the set's directory holds %v, want %v", after, before)
 		}
 	})
-}
-
-// shardModel is a shard and its group, of which a flush may be under way.
-type shardModel struct {
-	requested, compacted int
-	underWay             []int // the requests that the flush under way froze
-	fresh                bool  // something is to be flushed
-	err                  error
-}
-
-func (s *shardModel) RequestCompaction() { s.requested++ }
-
-func (s *shardModel) Flush(context.Context) error {
-	for _, frozen := range s.underWay {
-		s.compacted, s.fresh = frozen, false
-	}
-	s.underWay = nil
-	if s.fresh && s.err == nil {
-		s.compacted, s.fresh = s.requested, false
-	}
-	return s.err
-}
-
-func (s *shardModel) CompactionDue() bool { return s.compacted != s.requested }
-
-func (*shardModel) Merge(context.Context) (bool, error) { return false, nil }
-
-// Rewrite looks before it waits, as the group does.
-func (s *shardModel) Rewrite(ctx context.Context) error {
-	s.fresh = true // what was there, or an entry that it commits
-	return s.Flush(ctx)
-}
-
-func TestACompactionIsDoneWhenCompactReturns(t *testing.T) {
-	for name, s := range map[string]*shardModel{
-		"with nothing to flush":                    {},
-		"with something to flush":                  {fresh: true},
-		"with a flush under way that froze before": {fresh: true, underWay: []int{0}},
-		"with a disk that fails":                   {fresh: true, err: errDisk},
-	} {
-		t.Run(name, func(t *testing.T) {
-			err := compact(t.Context(), s, s)
-			if !errors.Is(err, s.err) {
-				t.Errorf("compact says %v, want %v", err, s.err)
-			}
-			if err == nil && s.compacted != s.requested {
-				t.Errorf("request %d is not carried out", s.requested)
-			}
-		})
-	}
 }

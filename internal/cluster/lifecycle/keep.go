@@ -22,11 +22,24 @@ func (rm *remover) entryFor(ctx context.Context, set *metasvc.ReplicaSet, r *rep
 		return "", err
 	}
 	if !unique {
-		return rm.trash.NewEntry(r.set, r.id)
+		return rm.newEntry(set, r)
 	}
 	entry := keptDir(rm.dataDir, r.set, r.id)
 	rm.logger.Warn("the files of a replica are kept for salvage, since no other may have their samples", "set", r.set, "replica", r.id, "dir", entry)
 	return entry, durable.MkdirAll(entry)
+}
+
+// newEntry returns a new entry of the trash.
+func (rm *remover) newEntry(set *metasvc.ReplicaSet, r *replica) (string, error) {
+	entry, err := rm.trash.NewEntry(r.set, r.id)
+	if err != nil {
+		return "", err
+	}
+	// A full disk needs the drop. Without the note, an erasure only reports the entry.
+	if err := trash.NoteShard(entry, shardOf(set)); err != nil {
+		rm.logger.Warn("failed to note the shard of an entry in the trash", "trash", entry, "err", err)
+	}
+	return entry, nil
 }
 
 // markIfOutvoted records beside a replica's blocks that it differs from a majority.
@@ -118,7 +131,7 @@ func (rm *remover) moveBlocks(set *metasvc.ReplicaSet, r *replica, entry string)
 		if err := rm.moveBesideFile(set, r, entry); err != nil {
 			return err
 		}
-		if entry, err = rm.trash.NewEntry(r.set, r.id); err != nil {
+		if entry, err = rm.newEntry(set, r); err != nil {
 			return err
 		}
 	}

@@ -520,7 +520,12 @@ func TestProtocol23AFileThatIsBeingSentOutlivesItsMerge(t *testing.T) {
 				return err
 			}
 			r.write(t, later)
-			if err := r.manager.Compact(t.Context(), set.ID); err != nil {
+			replica, err := r.open.Get(set.ID)
+			if err != nil {
+				return err
+			}
+			replica.Shard().RequestCompaction()
+			if err := replica.Group().Flush(t.Context()); err != nil {
 				return err
 			}
 			if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {

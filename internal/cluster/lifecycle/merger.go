@@ -29,11 +29,11 @@ type merger struct {
 func (m *merger) run(ctx context.Context) {
 	var unpublished map[*raftset.Group]bool
 	for waiting.For(ctx, waiting.ToTick(mergeEvery)) == nil {
-		open, left := make(map[*tsdbshard.Shard]*raftset.Group), make(map[*tsdbshard.Shard]bool)
+		open := make(map[*tsdbshard.Shard]*raftset.Group)
 		m.table.mu.Lock()
 		for _, r := range m.table.replicas {
 			if r.group != nil {
-				open[r.shard], left[r.shard] = r.group, r.leftCompaction.Swap(false)
+				open[r.shard] = r.group
 			}
 		}
 		m.table.mu.Unlock()
@@ -41,9 +41,8 @@ func (m *merger) run(ctx context.Context) {
 		unpublished = make(map[*raftset.Group]bool)
 		for shard, group := range open {
 			written, err := shard.Merge(ctx)
-			first := written || left[shard] && shard.CompactionDue()
-			if err == nil && (first || before[group]) {
-				unpublished[group], err = publishMerge(ctx, group, group.Status(), first)
+			if err == nil && (written || before[group]) {
+				unpublished[group], err = publishMerge(ctx, group, group.Status(), written)
 			}
 			if err != nil && ctx.Err() == nil && !errors.Is(err, raftset.ErrStopped) {
 				m.failures.Inc()
@@ -51,6 +50,12 @@ func (m *merger) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// rewriter is the part of a raftset.Group that publishMerge needs.
+type rewriter interface {
+	Flush(ctx context.Context) error
+	Rewrite(ctx context.Context) error
 }
 
 // publishMerge flushes a replica, because its samples are on the disk twice until then. A manifest

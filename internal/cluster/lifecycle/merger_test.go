@@ -9,8 +9,24 @@ import (
 	"github.com/quorate/quorate/raftset"
 )
 
+// groupModel is a group whose flushes fail with an error, unless that is nil.
+type groupModel struct {
+	fresh bool // something is to be flushed
+	err   error
+}
+
+func (g *groupModel) Flush(context.Context) error {
+	g.fresh = g.fresh && g.err != nil
+	return g.err
+}
+
+func (g *groupModel) Rewrite(ctx context.Context) error {
+	g.fresh = true // what was there, or an entry that it commits
+	return g.Flush(ctx)
+}
+
 func TestAnIdleFollowerPublishesItsMergeAtTheNextEntry(t *testing.T) {
-	group := &shardModel{err: new(raftset.NotLeaderError)}
+	group := &groupModel{err: new(raftset.NotLeaderError)}
 	for round, entries := range []uint64{0, 0, 1} {
 		waits, err := publishMerge(t.Context(), group, raftset.Status{AppliedIndex: entries, LogBytes: 1}, round == 0)
 		require.NoError(t, err)
@@ -47,31 +63,14 @@ func TestALongMergeIsPublishedWithoutAnotherWrite(t *testing.T) {
 		// So is a compaction that is too large for its flush.
 		r.write(t, floats{name: early.name, values: map[int64]float64{second: 1}})
 		want = r.read(t)
-		require.NoError(t, r.manager.Compact(t.Context(), r.set().ID))
+		replica.Shard().RequestCompaction()
+		require.NoError(t, replica.Group().Flush(t.Context()))
+		r.await(t, "the compaction", func() bool { return !replica.Shard().CompactionDue() })
 		blocks, _ := replica.Shard().FileSize()
 		require.Equal(t, 1, blocks)
 		r.close(t)
 		r.start(t, nil)
 		r.awaitOpen(t)
 		require.Equal(t, want, r.read(t))
-	})
-}
-
-func TestACompactionEndsWithoutItsCaller(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		r := newRig(t)
-		for _, f := range []floats{early, {name: early.name, values: map[int64]float64{999: 1}}} {
-			r.write(t, f)
-			_, err := r.manager.FlushAll(t.Context())
-			require.NoError(t, err)
-		}
-		replica, err := r.open.Get(r.set().ID)
-		require.NoError(t, err)
-		blocks := func() int { n, _ := replica.Shard().FileSize(); return n }
-		require.Equal(t, 2, blocks())
-		gone, cancel := context.WithCancel(t.Context())
-		cancel()
-		_ = r.manager.Compact(gone, r.set().ID) // nearly always too late
-		r.await(t, "one block", func() bool { return blocks() == 1 })
 	})
 }

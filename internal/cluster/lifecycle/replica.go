@@ -69,9 +69,6 @@ type replica struct {
 	// refusal is why writes are refused now, or nil if they are accepted. It may be
 	// read without the lock.
 	refusal atomic.Pointer[error]
-	// leftCompaction means that Compact has returned before its end, so the merger takes over. It
-	// needs no lock.
-	leftCompaction atomic.Bool
 	// staging is held while files of another replica's manifest are fetched.
 	staging chan struct{}
 

@@ -105,8 +105,6 @@ func TestRequestsAboutAnOpenSetAreAnsweredAfterItsSeal(t *testing.T) {
 		remains, err := r.manager.Remains(t.Context(), set, set.Members[0].Replica)
 		require.NoError(t, err)
 		require.Equal(t, Remains{File: true}, remains)
-		require.NoError(t, r.manager.Compact(t.Context(), set.ID))
-		require.ErrorIs(t, r.manager.Compact(t.Context(), 999), raftset.ErrStopped, "another replica must do it")
 	})
 }
 

@@ -63,21 +63,6 @@ func newHistory(t *testing.T, r *Rig, rng *rand.Rand, fullHour int64) *history {
 	if fullHour == 0 {
 		planAround1970(t, r)
 	}
-	for _, home := range r.Homes {
-		home.Compact = func(ctx context.Context, set quorate.ReplicaSetID) error {
-			replica, err := home.Replicas.Get(set)
-			if err != nil {
-				return err
-			}
-			replica.Shard().RequestCompaction()
-			return retry.Do(ctx, func(ctx context.Context) error {
-				if err := replica.Group().Rewrite(ctx); err != nil {
-					return retry.Mark(err) // a new set may have no leader yet
-				}
-				return nil
-			})
-		}
-	}
 	r.Keep(t)
 	return h
 }
@@ -185,12 +170,28 @@ func (h *history) writeLate(t *testing.T) {
 	h.write(t, late)
 }
 
+// clean rewrites the sealed sets with deletions, and compacts the open ones.
 func (h *history) clean(t *testing.T) {
 	t.Helper()
 	if err := h.CleanTombstones(t.Context(), h.Tenant); err != nil {
 		t.Fatal(err)
 	}
 	h.awaitKeeper(t)
+	for _, replica := range h.AllReplicas() {
+		if replica.Group() == nil || h.Client.Map().Set(replica.Set()) == nil || h.Client.Map().Set(replica.Set()).Sealed != nil {
+			continue
+		}
+		replica.Shard().RequestCompaction()
+		err := retry.Do(t.Context(), func(ctx context.Context) error {
+			if err := replica.Group().Rewrite(ctx); err != nil {
+				return retry.Mark(err) // a new set may have no leader yet
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // flush flushes the open sets of the touched bucket, which may merge their blocks.

@@ -50,3 +50,13 @@ func parseTrashName(name string) (e trashEntry, ok bool) {
 	}
 	return e, trashName(ms, e.set, e.replica, count) == name
 }
+
+// shardFormat is the name of the empty file that says to which shard an entry belongs.
+const shardFormat = "bucket-%d-shard-%d"
+
+func shardName(s Shard) string { return fmt.Sprintf(shardFormat, s.Bucket, s.Number) }
+
+func parseShardName(name string) (s Shard, ok bool) {
+	_, err := fmt.Sscanf(name, shardFormat, &s.Bucket, &s.Number)
+	return s, err == nil && shardName(s) == name
+}

@@ -63,7 +63,7 @@ func Open(cfg Config) (*Trash, error) {
 		entries: prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_node_trash_entries", Help: "Entries in the trash when it was last looked at."}),
 		removed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_node_trash_removed_total",
-			Help: "Entries removed from the trash, by reason: old, space when that was short, or sealed when the logs of sealed sets took more space than the sealed files.",
+			Help: "Entries removed from the trash, by reason: old, space when that was short, erased by clean_tombstones, or sealed when the logs of sealed sets took more space than the sealed files.",
 		}, []string{"reason"}),
 	}
 	return t, errors.Join(durable.MkdirAll(cfg.Dir), instruments.Register(cfg.Registerer, t.entries, t.removed))

@@ -9,6 +9,7 @@ import (
 	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/eraser"
 	"github.com/quorate/quorate/internal/cluster/lifecycle"
 	"github.com/quorate/quorate/internal/cluster/reader"
 	"github.com/quorate/quorate/internal/nodeproto"
@@ -102,6 +103,7 @@ type Config struct {
 	Queries  Queries
 	Backups  Backups
 	Archives Archives
+	Eraser   *eraser.Eraser
 	// Now is the clock.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -152,6 +154,7 @@ func New(c Config) *API {
 	}
 	a.tenants = &tenantAPI{
 		client: c.Client, cluster: a.cluster, costs: a.costs, retention: a.retention, tenancy: tenancy, tenantsFile: c.TenantsFile, limits: c.Limits, now: c.Now,
+		eraser: c.Eraser,
 	}
 	a.metrics = &metricAPI{tenancy: tenancy, reports: c.Metrics, multiTenant: c.MultiTenant}
 	a.buckets = &bucketAPI{client: c.Client, cluster: a.cluster, local: c.Replicas, now: c.Now}

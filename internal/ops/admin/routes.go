@@ -184,6 +184,12 @@ func (a *API) tenantRoutes() endpoints {
 		// Commands: tenants recover
 		"POST /api/v1/admin/tenants/recover": a.tenants.recoverTenant,
 
+		// [Erases](api.md#erase-deleted-series) a tenant's deleted samples from all nodes, as `tsdb/clean_tombstones` does.
+		// It lists the copies that may still have them.
+		// Required: tenant
+		// Commands: tenants clean-tombstones
+		"POST /api/v1/admin/tenants/clean-tombstones": only(a.tenants.cleanTombstones, "tenant"),
+
 		// Lists the [HA clusters](ha-deduplication.md) of Prometheus servers, each with its elected server.
 		// Commands: pairs list
 		"GET /api/v1/admin/pairs": a.tenants.pairs,

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/eraser"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/metasvc"
@@ -55,6 +56,16 @@ func (a *tenantAPI) recoverTenant(r *http.Request) (any, error) {
 	return a.changeTenant(r, func(t metasvc.Tenant) (already bool, err error) {
 		return t.Deleted == 0, a.client.RecoverTenant(r.Context(), t.ID)
 	})
+}
+
+// cleanTombstones erases a tenant's deleted samples, and responds with the copies that remain.
+func (a *tenantAPI) cleanTombstones(r *http.Request) (any, error) {
+	t, err := a.tenancy.Find(r.Context(), r.FormValue("tenant"))
+	if err != nil {
+		return nil, err
+	}
+	copies, err := a.eraser.Erase(r.Context(), t.ID)
+	return append([]eraser.Copy{}, copies...), err
 }
 
 func (a *tenantAPI) renameTenant(r *http.Request) (any, error) {

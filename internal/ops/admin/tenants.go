@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/timetext"
+	"github.com/quorate/quorate/internal/cluster/eraser"
 	"github.com/quorate/quorate/internal/ops/retentionreport"
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -44,6 +45,7 @@ type tenantAPI struct {
 	cluster     *inspector
 	costs       *tenantCosts
 	retention   *retentionAPI
+	eraser      *eraser.Eraser
 	tenancy     registry.Registry
 	tenantsFile tenantsFile
 	limits      func(ctx context.Context, tenant string) (name string, l *limits.Limits, err error)

@@ -1,7 +1,6 @@
 package testrig
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"runtime"
@@ -59,9 +58,8 @@ type Node struct {
 	Replicas *replicas.Registry
 
 	// A test may replace these while no request runs.
-	Live    Surroundings
-	Now     func() time.Time // the clock of all parts
-	Compact func(context.Context, quorate.ReplicaSetID) error
+	Live Surroundings
+	Now  func() time.Time // the clock of all parts
 
 	t      testing.TB
 	engine *layer.Engine
@@ -83,7 +81,6 @@ func (r *Rig) NewNode(t testing.TB, id quorate.NodeID, networked bool) *Node {
 	n := &Node{
 		t: t, Live: Surroundings{Meta: router.ClientMeta{Client: r.Client}, Links: AllLinks{}}, reads: prometheus.NewPedanticRegistry(),
 		Replicas: new(replicas.Registry), Now: func() time.Time { return Now },
-		Compact: func(context.Context, quorate.ReplicaSetID) error { return nil },
 	}
 	r.Registries = append(r.Registries, n.reads)
 	c := router.Config{Meta: &n.Live, Replicas: n.Replicas, Self: id, Links: &n.Live, Now: n.Clock, Registerer: n.reads}
@@ -125,7 +122,6 @@ func (n *Node) SetWriteTimeout(timeout time.Duration) {
 	n.t.Cleanup(n.Writer.Close)
 	n.Deleter = deleter.New(deleter.Config{
 		Router: n.Router, Meta: &n.Live, Replicas: n.Replicas, Index: n.Reader, Timeout: timeout, Registerer: n.writes,
-		Compact: func(ctx context.Context, set quorate.ReplicaSetID) error { return n.Compact(ctx, set) },
 	})
 }
 

@@ -16,6 +16,9 @@ import (
 
 const magic = "QSM"
 
+// deletedFromVersion is the first version that has Manifest.DeletedFrom.
+const deletedFromVersion = 4
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Manifest is the decoded payload of a replica's manifest: the state of a shard without
@@ -28,6 +31,8 @@ type Manifest struct {
 	Tenants    []TenantRange
 	Tombstones tombstone.List // only those that mask a file
 	Files      []File
+	// DeletedFrom are the tenants of all tombstones that the shard has ever had, in rising order.
+	DeletedFrom []quorate.TenantID
 }
 
 // Seal is the entry that sealed a set.
@@ -90,6 +95,12 @@ func (m *Manifest) Encode(format quorate.Format) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(m.Files)))
 	for i := range m.Files {
 		dst = m.Files[i].append(dst)
+	}
+	if format.Versions().Shard >= deletedFromVersion {
+		dst = binary.AppendUvarint(dst, uint64(len(m.DeletedFrom)))
+		for _, tenant := range m.DeletedFrom {
+			dst = binary.AppendUvarint(dst, uint64(tenant))
+		}
 	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst, castagnoli))
 }
@@ -156,6 +167,11 @@ func Decode(b []byte) (*Manifest, error) {
 	}
 	for n := c.Count(44); n > 0 && !c.Bad; n-- {
 		m.Files = append(m.Files, c.fileEntry(m.Next))
+	}
+	if body[len(magic)] >= deletedFromVersion {
+		for n := c.Count(1); n > 0 && !c.Bad; n-- {
+			m.DeletedFrom = append(m.DeletedFrom, quorate.TenantID(c.Uvarint()))
+		}
 	}
 	if err := c.Finish(unreadable.ErrDamaged, "shard manifest"); err != nil {
 		return nil, err

@@ -1,0 +1,117 @@
+package eraser
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/lifecycle"
+	"github.com/quorate/quorate/raftset"
+)
+
+// local does this node's part of an erasure.
+type local struct {
+	cfg Config
+	// forgotten is Client.RemovedDeletions as of the last forgetDeletions.
+	forgotten atomic.Uint64
+}
+
+// openSetsRequest asks which sets have a tenant's deletions in their logs.
+type openSetsRequest struct {
+	Tenant quorate.TenantID
+	Sets   []quorate.ReplicaSetID
+}
+
+// openSet is the state of a set, with all that was acknowledged before the request.
+type openSet struct {
+	Set     quorate.ReplicaSetID
+	Deleted bool
+	// LastWrite is the index of the last entry that stored a sample.
+	LastWrite uint64
+}
+
+// openSets describes those of the sets that this node leads.
+func (l *local) openSets(ctx context.Context, request openSetsRequest) (sets []openSet, _ error) {
+	for _, id := range request.Sets {
+		if set, err := l.describe(ctx, id, request.Tenant); err == nil { // otherwise, another node or a later request does
+			sets = append(sets, set)
+		}
+	}
+	return sets, nil
+}
+
+func (l *local) describe(ctx context.Context, id quorate.ReplicaSetID, tenant quorate.TenantID) (openSet, error) {
+	replica, err := l.cfg.Replicas.Get(id)
+	if err != nil {
+		return openSet{}, err
+	}
+	if replica.Group() == nil {
+		return openSet{}, raftset.ErrStopped
+	}
+	if _, err := replica.Group().ConfirmRead(ctx); err != nil {
+		return openSet{}, err
+	}
+	deleted, err := replica.Shard().HasDeletions(tenant)
+	return openSet{Set: id, Deleted: deleted, LastWrite: replica.Shard().LastWriteIndex()}, err
+}
+
+// filesRequest asks a node for its old files, after it has deleted some.
+type filesRequest struct {
+	// Trash names the entries of the trash to delete.
+	Trash []string
+	// Last is set when no node has old files left.
+	Last bool
+}
+
+// filesAnswer says what a node has besides the sets that it serves.
+type filesAnswer struct {
+	lifecycle.OldFiles
+
+	// Unserved counts the replicas that are kept for salvage. It is set only for the last request.
+	Unserved int
+}
+
+func (l *local) files(ctx context.Context, request filesRequest) (answer filesAnswer, _ error) {
+	if err := l.cfg.Client.ConfirmMap(ctx); err != nil {
+		return answer, err
+	}
+	if err := l.cfg.Files.EraseTrash(ctx, request.Trash); err != nil {
+		return answer, err
+	}
+	if request.Last {
+		if err := l.forgetDeletions(ctx); err != nil {
+			return answer, err
+		}
+		unserved, err := l.cfg.Files.Unserved(ctx)
+		if err != nil {
+			return answer, err
+		}
+		answer.Unserved = len(unserved.Unknown) + len(unserved.Kept) + len(unserved.SealedSince)
+	}
+	old, err := l.cfg.Files.OldFiles()
+	answer.OldFiles = old
+	return answer, err
+}
+
+// forgetDeletions removes what is left of the deletions whose records are gone. Their matchers are in
+// the metadata's log and in the copy of the map. The cache of the archive has pages of the replaced files.
+func (l *local) forgetDeletions(ctx context.Context) error {
+	removed, version := l.cfg.Client.RemovedDeletions()
+	if removed == l.forgotten.Load() {
+		return nil
+	}
+	if group := l.cfg.Metadata(); group != nil {
+		if err := group.ClearLog(ctx); err != nil {
+			return fmt.Errorf("clear the log of the metadata: %w", err)
+		}
+	}
+	if err := l.cfg.Client.AwaitMapFile(ctx, version); err != nil {
+		return err
+	}
+	if err := l.cfg.ClearCache(ctx); err != nil {
+		return fmt.Errorf("clear the cache of the archive: %w", err)
+	}
+	l.forgotten.Store(removed)
+	return nil
+}

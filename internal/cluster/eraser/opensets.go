@@ -1,0 +1,173 @@
+package eraser
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+)
+
+const (
+	// A set takes no samples during its seal, so that waits until the senders have gone on to the next
+	// bucket: until none has written for quietFor, or for longestLag. Prometheus sends a batch within 5 s.
+	quietFor   = 6 * time.Second
+	longestLag = time.Minute
+	// soon is how long an erasure waits for a bucket to begin or end by itself. A bucket that the metadata
+	// leader has just cut ends within that time by any node's clock, so it is not cut again.
+	soon = clusterstate.ClockTolerance + clusterstate.MapLease
+)
+
+// progress says since when a set has stored no sample.
+type progress struct {
+	lastWrite uint64
+	since     time.Time
+}
+
+// sealOpenSets returns when the sets whose logs have deletions of a tenant are sealed.
+func (e *Eraser) sealOpenSets(ctx context.Context, tenant quorate.TenantID) error {
+	marked, err := e.setsWithDeletions(ctx, tenant)
+	if err != nil {
+		return err
+	}
+	for len(marked) > 0 {
+		if err := e.advance(ctx, marked); err != nil {
+			return err
+		}
+		if err := pause(ctx); err != nil {
+			return err
+		}
+		sets, err := e.askOpenSets(ctx, tenant, slices.Collect(maps.Keys(marked)))
+		if err != nil {
+			return err
+		}
+		for _, s := range sets {
+			if s.LastWrite > marked[s.Set].lastWrite {
+				marked[s.Set] = progress{s.LastWrite, time.Now()}
+			}
+		}
+		maps.DeleteFunc(marked, func(id quorate.ReplicaSetID, _ progress) bool { return !hasLog(e.cfg.Client.Map().Set(id)) })
+	}
+	return nil
+}
+
+// hasLog reports whether a set takes deletions in its log. The set may be nil.
+func hasLog(set *metasvc.ReplicaSet) bool {
+	return set != nil && (set.State == metasvc.ReplicaSetOpen || set.State == metasvc.ReplicaSetDisputed)
+}
+
+// setsWithDeletions returns the unsealed sets whose logs have deletions of a tenant.
+func (e *Eraser) setsWithDeletions(ctx context.Context, tenant quorate.TenantID) (map[quorate.ReplicaSetID]progress, error) {
+	buckets, err := e.bucketsOf(ctx, tenant)
+	if err != nil {
+		return nil, err
+	}
+	var unknown []quorate.ReplicaSetID
+	for _, b := range buckets {
+		for _, set := range slices.Concat(b.Sets, b.Overlays) {
+			if hasLog(set) {
+				unknown = append(unknown, set.ID)
+			}
+		}
+	}
+	marked, answered := make(map[quorate.ReplicaSetID]progress), make(map[quorate.ReplicaSetID]bool)
+	for began := time.Now(); ; {
+		sets, err := e.askOpenSets(ctx, tenant, unknown)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range sets {
+			answered[s.Set] = true
+			if s.Deleted {
+				marked[s.Set] = progress{s.LastWrite, time.Now()}
+			}
+		}
+		unknown = slices.DeleteFunc(unknown, func(id quorate.ReplicaSetID) bool { return answered[id] || !hasLog(e.cfg.Client.Map().Set(id)) })
+		if len(unknown) == 0 {
+			return marked, nil
+		}
+		if time.Since(began) > patience {
+			return nil, quorate.Errorf(quorate.Unavailable, "set %v has no leader; see quorate ctl status", unknown[0])
+		}
+		if err := pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// askOpenSets returns what the nodes say about some sets. A set without a leader is left out.
+func (e *Eraser) askOpenSets(ctx context.Context, tenant quorate.TenantID, sets []quorate.ReplicaSetID) ([]openSet, error) {
+	answers, err := e.openSetsCall().askAll(ctx, &e.cfg, func(quorate.NodeID) openSetsRequest { return openSetsRequest{tenant, sets} })
+	return slices.Concat(slices.Collect(maps.Values(answers))...), err
+}
+
+// advance takes the next step towards the seal of each set. The oldest come first, since only the
+// current bucket and later ones may have to wait for another day.
+func (e *Eraser) advance(ctx context.Context, marked map[quorate.ReplicaSetID]progress) error {
+	m := e.cfg.Client.Map()
+	var sets []*metasvc.ReplicaSet
+	for id := range marked {
+		if set := m.Set(id); hasLog(set) {
+			sets = append(sets, set)
+		}
+	}
+	slices.SortFunc(sets, func(a, b *metasvc.ReplicaSet) int { return cmp.Compare(a.Bounds.Range.Start, b.Bounds.Range.Start) })
+	for _, set := range sets {
+		if err := e.advanceSet(ctx, set.ID, marked[set.ID]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *Eraser) advanceSet(ctx context.Context, id quorate.ReplicaSetID, p progress) error {
+	m, now := e.cfg.Client.Map(), e.cfg.Now() // the step for an earlier set may have cut the bucket
+	set := m.Set(id)
+	if !hasLog(set) {
+		return nil
+	}
+	if err := router.CheckUndisputed(set); err != nil {
+		return err
+	}
+	bucket := m.BucketOf(set)
+	start, end := time.UnixMilli(bucket.Range.Start), time.UnixMilli(bucket.Range.End)
+	switch {
+	case set.SealAsked, set.Sealing() != nil:
+		return nil
+	case start.Sub(now) > soon:
+		return notBegun(bucket, now)
+	case start.After(now):
+		return nil
+	case end.Sub(now) > soon:
+		return e.cfg.Client.CutBucketSoon(ctx, bucket.Policy)
+	case set.Bounds.Range.End > now.UnixMilli():
+		return nil
+	case time.Since(p.since) < quietFor && now.Sub(end) < longestLag:
+		return nil
+	}
+	return e.cfg.Client.RequestSeal(ctx, []quorate.ReplicaSetID{id})
+}
+
+// notBegun is the error for a bucket that knows deleted series ahead of its time. It cannot end before it begins.
+func notBegun(bucket *metasvc.Bucket, now time.Time) error {
+	return &quorate.Error{
+		Kind:       quorate.Unavailable,
+		Err:        fmt.Errorf("the next bucket has deleted series too: repeat the request when it has begun, at %s", quorate.FormatTime(bucket.Range.Start)),
+		RetryAfter: time.UnixMilli(bucket.Range.Start).Sub(now),
+	}
+}
+
+// pause waits before the nodes are asked again.
+func pause(ctx context.Context) error {
+	if err := waiting.For(ctx, pollEvery); err != nil {
+		return quorate.Errorf(quorate.Unavailable, "the request has ended first: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/archive"
+	"github.com/quorate/quorate/internal/cluster/deleter"
+	"github.com/quorate/quorate/internal/cluster/eraser"
+)
+
+// newEraser returns the eraser over the data path and the archive.
+func (n *Node) newEraser() *eraser.Eraser {
+	return eraser.New(eraser.Config{
+		Self: n.member.identity.Node, Client: n.meta.Client, Peers: n.member.port, Replicas: n.open, Files: n.replicas, Metadata: n.meta.Group,
+		Rewrite: n.data.deleter.CleanTombstones, ClearCache: n.archive.mount.ClearCache, Archived: n.archive.copies, Now: n.options.Now,
+	})
+}
+
+// deletions is the promql.Admin of a node.
+type deletions struct {
+	*deleter.Deleter
+
+	eraser *eraser.Eraser
+}
+
+// CleanTombstones erases a tenant's deleted samples, and describes the copies that remain.
+func (d deletions) CleanTombstones(ctx context.Context, tenant quorate.TenantID) (remaining []string, err error) {
+	copies, err := d.eraser.Erase(ctx, tenant)
+	for _, c := range copies {
+		remaining = append(remaining, c.String())
+	}
+	return remaining, err
+}
+
+// copies lists what the archives keep of the present and the past. The newest backups come first.
+func (a *archiver) copies(ctx context.Context) (copies []eraser.Copy, err error) {
+	if a.meta.Client.Map().Cluster.Origin != nil {
+		copies = append(copies, eraser.Copy{Kind: "origin"})
+	}
+	backups, err := a.backups.Backups(ctx)
+	if quorate.KindOf(err) == quorate.NotFound && a.mount.URL() == "" {
+		return copies, nil
+	}
+	// The last point with the old files is written about now. Its objects go within a day after its expiry.
+	until := a.options.Now().Add(a.settings.Archive.Keep + archive.Grace)
+	copies = append(copies, eraser.Copy{Kind: "points", Until: quorate.FormatTime(until.Unix() * 1000)})
+	for _, ref := range slices.Backward(backups) {
+		backup := eraser.Copy{Kind: "backup", Name: ref.Backup}
+		if ref.Expires > 0 {
+			backup.Until = quorate.FormatTime(ref.Expires)
+		}
+		copies = append(copies, backup)
+	}
+	return copies, err
+}
