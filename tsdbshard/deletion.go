@@ -25,17 +25,15 @@ type DeleteResult struct {
 	Series int
 }
 
-// DeleteCommands matches a deletion against the view's series. It returns one or more commands of
-// wire.KindDeleteSeries, which are valid only in the log of the view's shard.
+// DeleteCommands matches a deletion against the view's series. It returns commands of wire.KindDeleteSeries,
+// which are valid only in the log of the view's shard. There are none if no series matches: the matchers
+// may name what is to be erased, and an erasure does not end such a log (PROTOCOL 50).
 func (v *View) DeleteCommands(ctx context.Context, d *wire.Deletion) (commands [][]byte, _ error) {
 	series, err := v.matching(ctx, d.Tenant, d.IndexMatchers())
 	if err != nil {
 		return nil, err
 	}
 	command := wire.DeletedSeries{Deletion: d.Encoded()}
-	if len(series) == 0 {
-		return [][]byte{command.Append(nil)}, nil
-	}
 	for command.Refs = range series.Batches(wire.MaxDeletedSeries) {
 		commands = append(commands, command.Append(nil))
 	}

@@ -27,6 +27,9 @@ func (r *rig) deleteCommands(d *wire.Deletion) [][]byte {
 	defer v.Close()
 	commands, err := v.DeleteCommands(uncanceled{}, d)
 	require.NoError(r.t, err)
+	if len(commands) == 0 { // a leader proposes nothing then, but Apply takes such a command too
+		return [][]byte{(&wire.DeletedSeries{Deletion: d.Encoded()}).Append(nil)}
+	}
 	return commands
 }
 
