@@ -188,6 +188,34 @@ func TestProtocol50WritesGoOnDuringAnErasureAfterARestart(t *testing.T) {
 	require.Equal(t, want, exported(t, n, "other"))
 }
 
+// Each cut would otherwise leave an index of all tenants' series in memory, for the whole late window.
+func TestProtocol50AnErasureLeavesNoSetOfACutBucketOpen(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.URL = ""
+	n := s.start(settings)[0]
+	first := s.clock.Now()
+	write(t, n, "other", first, fourJobs...)
+	require.NoError(t, n.meta.Client.CutBucketSoon(t.Context(), 1)) // as a request that ends early
+	testwait.For(t, "the next bucket to begin", func() bool {
+		return s.clock.Now().UnixMilli() >= n.meta.Client.Map().Bucket(1, first.UnixMilli()).Range.End
+	})
+	second := s.clock.Now()
+	writePadded(t, n, second)
+	deleteJob(t, n, "acme", erasedJob)
+
+	erase(t, n, "acme")
+	for _, at := range []time.Time{first, second} {
+		sets := n.meta.Client.Map().Bucket(1, at.UnixMilli()).Sets
+		require.Len(t, sets, 2)
+		for _, set := range sets {
+			require.NotNil(t, set.Sealed, "set %v of %v", set.ID, set.Bounds.Range)
+		}
+	}
+}
+
 func TestProtocol50AnErasureFailsWhileANodeIsAway(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)

@@ -38,6 +38,7 @@ func (e *Eraser) sealOpenSets(ctx context.Context, tenant quorate.TenantID) erro
 		return err
 	}
 	for len(marked) > 0 {
+		e.markCutSets(marked)
 		if err := e.advance(ctx, marked); err != nil {
 			return err
 		}
@@ -56,6 +57,49 @@ func (e *Eraser) sealOpenSets(ctx context.Context, tenant quorate.TenantID) erro
 		maps.DeleteFunc(marked, func(id quorate.ReplicaSetID, _ progress) bool { return !hasLog(e.cfg.Client.Map().Set(id)) })
 	}
 	return nil
+}
+
+// markCutSets adds the other sets that cuts have ended in the policies of the marked ones. Until its seal, each
+// holds an index of all tenants' series, and memory is reserved for only two buckets.
+func (e *Eraser) markCutSets(marked map[quorate.ReplicaSetID]progress) {
+	m, now := e.cfg.Client.Map(), e.cfg.Now()
+	policies := make(map[quorate.PolicyID]bool)
+	for id := range marked {
+		if set := m.Set(id); hasLog(set) {
+			policies[m.BucketOf(set).Policy] = true
+		}
+	}
+	for policy := range policies {
+		for _, id := range cutSets(m, policy, now) {
+			if _, known := marked[id]; !known {
+				marked[id] = progress{since: time.Now()}
+			}
+		}
+	}
+}
+
+// cutSets returns the unsealed sets of a policy's cut buckets that have ended, or end soon.
+func cutSets(m *metasvc.Map, policy quorate.PolicyID, now time.Time) (ids []quorate.ReplicaSetID) {
+	for _, b := range m.Buckets(policy) {
+		if !b.Cut || b.State != metasvc.BucketOpen || time.UnixMilli(b.Range.End).Sub(now) > soon {
+			continue
+		}
+		for _, set := range b.Sets {
+			if hasLog(set) {
+				ids = append(ids, set.ID)
+			}
+		}
+	}
+	return ids
+}
+
+// cut ends a policy's current bucket. It does nothing until the buckets of earlier cuts are sealed, which a
+// request that has ended early leaves open.
+func (e *Eraser) cut(ctx context.Context, m *metasvc.Map, policy quorate.PolicyID, now time.Time) error {
+	if len(cutSets(m, policy, now)) > 0 {
+		return nil
+	}
+	return e.cfg.Client.CutBucketSoon(ctx, policy)
 }
 
 // hasLog reports whether a set takes deletions in its log. The set may be nil.
@@ -146,7 +190,7 @@ func (e *Eraser) advanceSet(ctx context.Context, id quorate.ReplicaSetID, p prog
 	case start.After(now):
 		return nil
 	case end.Sub(now) > soon:
-		return e.cfg.Client.CutBucketSoon(ctx, bucket.Policy)
+		return e.cut(ctx, m, bucket.Policy, now)
 	case set.Bounds.Range.End > now.UnixMilli():
 		return nil
 	case time.Since(p.since) < quietFor && now.Sub(end) < longestLag:
