@@ -35,7 +35,7 @@ var closedRoutes = strings.Fields(`
 	admin/nodes admin/nodes/drain admin/nodes/undrain admin/nodes/remove admin/nodes/ok-to-stop
 	admin/describe/node admin/describe/tenant admin/describe/policy admin/describe/bucket admin/describe/set
 	admin/tenants admin/tenants/top admin/tenants/ledger admin/tenants/retention admin/tenants/create admin/tenants/delete
-	admin/tenants/recover admin/tenants/rename admin/tenants/unalias admin/tenants/move admin/tenants/limits admin/retention admin/retention/preview
+	admin/tenants/recover admin/tenants/clean-tombstones admin/tenants/rename admin/tenants/unalias admin/tenants/move admin/tenants/limits admin/retention admin/retention/preview
 	admin/retention/end-grace admin/retention/confirm admin/leftovers admin/leftovers/keep admin/leftovers/remove
 	admin/tokens admin/tokens/create admin/tokens/create-confined admin/tokens/revoke
 	admin/forwarders admin/forwarders/set admin/forwarders/remove
