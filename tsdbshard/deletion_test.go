@@ -398,6 +398,8 @@ func TestACommittedDeletionWithABlankMatcherIsApplied(t *testing.T) {
 
 func TestProtocol50AShardRemembersTheTenantsOfItsDeletes(t *testing.T) {
 	r := newRig(t, t.TempDir(), openRange(0, 100))
+	r.format = func() quorate.Format { return quorate.NewestFormat }
+	r.reopen()
 	r.write(&batchOf(1, 1).float(metricA(), 1, 1).Batch, &batchOf(2, 1).float(metricA(), 1, 1).Batch)
 	has := func(tenant quorate.TenantID) bool {
 		deleted, err := r.shard.HasDeletions(tenant)
