@@ -43,11 +43,20 @@ func claimOf(ctx context.Context) fairqueue.Tenant {
 	return fairqueue.Tenant{Name: name, Weight: own.Weight, Client: slowclient.Of(ctx)}
 }
 
-// awaitRoom waits while the results that clients have not read take too much memory.
-func (d *delivery) awaitRoom(ctx context.Context) error {
+// hasRoom reports whether the results that clients have not read leave memory for another.
+func (d *delivery) hasRoom(ctx context.Context) bool {
 	if d == nil || d.unsent.Taken() < d.unsent.Most() {
-		return nil
+		return true
 	}
+	turn, free := d.unsent.Try(claimOf(ctx))
+	if free {
+		turn.End()
+	}
+	return free
+}
+
+// awaitRoom waits until hasRoom would report true.
+func (d *delivery) awaitRoom(ctx context.Context) error {
 	defer hasWaited(ctx, time.Now())
 	turn, err := d.unsent.Take(ctx, claimOf(ctx))
 	if err != nil {

@@ -164,3 +164,28 @@ func TestUnreadAnswersAreCutOffOnlyWhenOthersWait(t *testing.T) {
 		}
 	}
 }
+
+func TestARuleDoesNotWaitBehindUnreadAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, path := newSlowSite(t, smallBudgets), slowReads["small queries"].path
+		unread := []io.Reader{s.begin(t, "green", path), s.begin(t, "green", path)}
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://pipe"+path, nil)
+		require.NoError(t, err)
+		r.Header.Set("X-Scope-Orgid", "green")
+		waiting := make(chan error, 1)
+		go func() {
+			answer, err := s.client.Do(r)
+			if err == nil {
+				err = answer.Body.Close()
+			}
+			waiting <- err
+		}()
+		require.Len(t, s.running(), 3)
+
+		_, err = s.api.Evaluate(t.Context(), "green", "m1", time.Unix(now, 0))
+		require.NoError(t, err)
+		require.Empty(t, waiting, "the query has no room yet")
+		require.Zero(t, countCut(unread...), "the rule has waited until a client was cut off")
+		require.NoError(t, <-waiting)
+	})
+}

@@ -49,22 +49,8 @@ func (t *queryTurns) Insert(ctx context.Context, _ string) (int, error) {
 	if ctx.Value(withoutTurn{}) != nil {
 		return noTurn, nil
 	}
-	_, own := limitsOf(ctx)
-	tenant := claimOf(ctx)
-	tenant.Most = own.MaxQueries
-	turn, free := t.queue.Try(tenant)
-	if !free {
-		t.waiting.Inc()
-		defer t.waiting.Dec()
-		defer hasWaited(ctx, time.Now())
-		var err error
-		if turn, err = t.queue.Take(ctx, tenant); err != nil {
-			return 0, endedIn(ctx, "the queue of queries")
-		}
-	}
-	// With the turn, or else all that wait for one would have passed this point already.
-	if err := deliveryOf(ctx).awaitRoom(ctx); err != nil {
-		turn.End()
+	turn, err := t.takeWithRoom(ctx)
+	if err != nil {
 		return 0, err
 	}
 	t.mu.Lock()
@@ -72,6 +58,39 @@ func (t *queryTurns) Insert(ctx context.Context, _ string) (int, error) {
 	t.last++
 	t.taken[t.last] = turn
 	return t.last, nil
+}
+
+// takeWithRoom waits for a turn in which there is room for the result. It checks that with the turn, or else all that
+// wait for one would have passed already. It waits for room without the turn, which rules can use meanwhile.
+func (t *queryTurns) takeWithRoom(ctx context.Context) (fairqueue.Turn, error) {
+	d := deliveryOf(ctx)
+	for {
+		turn, err := t.take(ctx)
+		if err != nil || d.hasRoom(ctx) {
+			return turn, err
+		}
+		turn.End()
+		if err := d.awaitRoom(ctx); err != nil {
+			return fairqueue.Turn{}, err
+		}
+	}
+}
+
+func (t *queryTurns) take(ctx context.Context) (fairqueue.Turn, error) {
+	_, own := limitsOf(ctx)
+	tenant := claimOf(ctx)
+	tenant.Most = own.MaxQueries
+	if turn, free := t.queue.Try(tenant); free {
+		return turn, nil
+	}
+	t.waiting.Inc()
+	defer t.waiting.Dec()
+	defer hasWaited(ctx, time.Now())
+	turn, err := t.queue.Take(ctx, tenant)
+	if err != nil {
+		return turn, endedIn(ctx, "the queue of queries")
+	}
+	return turn, nil
 }
 
 // endedIn returns the error of a query that was cancelled or timed out while it waited.
