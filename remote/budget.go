@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/base/slowclient"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/tenant/fairqueue"
 )
 
@@ -48,7 +49,11 @@ func (b *budget) open(tenant string, client *slowclient.Client) *lease {
 // take takes n more if it fits, or if this lease is the one that may exceed the limit. If neither is so, it
 // tries again without the slow senders of a larger tenant.
 func (l *lease) take(n int64) bool {
-	return l.takeAtOnce(n) || l.Reclaim(n, l.budget.now()) && l.takeAtOnce(n)
+	taken := l.takeAtOnce(n) || l.Reclaim(n, l.budget.now()) && l.takeAtOnce(n)
+	if taken {
+		memory.MakeRoom(n)
+	}
+	return taken
 }
 
 func (l *lease) takeAtOnce(n int64) bool {

@@ -64,6 +64,9 @@ type Config struct {
 	// at a time may exceed the limit. Well before that, requests wait for up to 4 s, and those
 	// with current samples go first.
 	MaxInflightBytes int64
+	// MaxReservedBytes is the maximum that one request may Reserve to translate its body. More
+	// gets a 413, since it would not fit at any time. 0 means no limit.
+	MaxReservedBytes int64
 	// SpareBytes returns by how much the memory for requests is now above MaxInflightBytes.
 	// nil means that it is constant.
 	SpareBytes func() int64

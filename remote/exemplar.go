@@ -47,7 +47,7 @@ func (q *request) addExemplar(m span, e exemplarRow, pairs []labelPair, refusedR
 		return q.refuseExemplar(m, refusedRows,
 			fmt.Sprintf("labels have %d characters, over the limit of %d", characters, exemplar.ExemplarMaxLabelSetLength))
 	}
-	if err := q.takeRow(); err != nil {
+	if err := q.takeLargeRow(&q.paidRows); err != nil {
 		return err
 	}
 	q.Exemplars = append(q.Exemplars, wire.RequestExemplar{

@@ -15,7 +15,7 @@ import (
 // except that 1.0 has no start timestamp. The generated code decodes it, since a
 // histogram costs as much as a hundred samples in any case.
 func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
-	if err := q.takeRow(); err != nil {
+	if err := q.takeLargeRow(&q.paidRows); err != nil {
 		return err
 	}
 	// The generated code allocates 20 times a message's size for its spans.

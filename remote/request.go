@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/deltamark"
+	"github.com/quorate/quorate/internal/memory"
 	"github.com/quorate/quorate/internal/query/seriesfilter"
 	"github.com/quorate/quorate/internal/tenant/ledger"
 	"github.com/quorate/quorate/internal/tenant/limits"
@@ -264,6 +265,19 @@ func (q *request) takeRow() error {
 		return errTooManyRows
 	}
 	return nil
+}
+
+// takeLargeRow is takeRow for what takes more memory than a sample. It pays now and then, so that several
+// requests cannot each hold millions unpaid.
+func (q *request) takeLargeRow(paid *int) error {
+	if err := q.takeRow(); err != nil || q.rowsLeft%partRows != 0 {
+		return err
+	}
+	err := q.pay(paid)
+	if err == nil { // the rows grow by copying
+		memory.MakeRoom(rowBytes * int64(*paid))
+	}
+	return err
 }
 
 // rowBytes is the approximate memory of a row, series or symbol.

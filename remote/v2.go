@@ -70,7 +70,7 @@ func (q *request) parseSymbols() error {
 			if f.wire != wireBytes {
 				return errMalformed
 			}
-			if err := q.takeRow(); err != nil {
+			if err := q.takeLargeRow(&q.paidSymbols); err != nil {
 				return err
 			}
 			q.symbols = append(q.symbols, symbol{f.bytes, q.hasher.symbol(f.bytes)})

@@ -53,7 +53,13 @@ func (h *Handler) begin(ctx context.Context, from writepath.Sender) (*sending, e
 }
 
 // Reserve implements writepath.Request.
-func (s *sending) Reserve(bytes int64) error { return s.whole.reserve(bytes) }
+func (s *sending) Reserve(bytes int64) error {
+	needed := s.whole.Held() + bytes
+	if most := s.handler.config.MaxReservedBytes; most > 0 && needed > most {
+		return quorate.Errorf(quorate.TooLarge, "the request needs over %d MiB of memory, which is the limit for one write: send less in a request or a line, or raise memory_bytes", most>>20)
+	}
+	return s.whole.reserve(bytes)
+}
 
 // Store implements writepath.Request. The metrics count each message as a request.
 func (s *sending) Store(ctx context.Context, m writepath.Message) (writepath.Result, error) {

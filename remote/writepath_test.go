@@ -175,6 +175,13 @@ func TestTheMessagesOfTheLargestRequestFit(t *testing.T) {
 	require.Equal(t, quorate.Unavailable, quorate.KindOf(err))
 }
 
+func TestARequestThatCanNeverFitIsTooLarge(t *testing.T) {
+	h := newTestHandler(t, Config{MaxInflightBytes: 1000, MaxReservedBytes: 10_000}, &recorder{})
+	request := begin(t, h, writepath.Sender{Tenant: "acme"})
+	require.NoError(t, request.Reserve(10_000))
+	require.Equal(t, quorate.TooLarge, quorate.KindOf(request.Reserve(1)))
+}
+
 // forwardedMarks is an Appender that notes for each request whether a forwarder has sent it.
 type forwardedMarks []bool
 

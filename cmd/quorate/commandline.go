@@ -13,7 +13,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/memory"
 )
 
 const about = `A Prometheus-compatible remote-storage server and its tools.
@@ -262,9 +261,8 @@ func (c *serveCommand) run(ctx context.Context, p process) error {
 	if c.Local != 0 {
 		return c.runLocal(ctx, cfg, hangups, p)
 	}
-	limitMemory(cfg.MemoryBytes)
 	live := config.NewLive(cfg, load)
-	live.ShareMemory(memory.RuntimeLimit())
+	live.ShareMemory(limitMemory(cfg.MemoryBytes))
 	file, err := os.Stat(c.ConfigFile)
 	live.Watched = err == nil && file.Mode().IsRegular() // a pipe can be read only once
 	return serve(ctx, live, hangups, p)

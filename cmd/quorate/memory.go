@@ -14,17 +14,19 @@ import (
 	"github.com/quorate/quorate/internal/memory"
 )
 
-// limitMemory sets Go's memory limit: to the setting, or else to nine tenths of the memory
+// limitMemory sets Go's memory limit: by the setting, or else to nine tenths of the memory
 // of the machine or the container, whichever is smaller, unless GOMEMLIMIT is set. Near the
 // limit the garbage collector runs more often, and queries that need more are refused. Without
 // a limit, the kernel would kill the process although a garbage collection would have sufficed.
-func limitMemory(setting config.Bytes) {
+// It returns the limit that the node divides, or 0.
+func limitMemory(setting config.Bytes) int64 {
 	if setting > 0 {
-		debug.SetMemoryLimit(int64(setting))
-		return
+		debug.SetMemoryLimit(memory.HeapLimit(int64(setting)))
+		return int64(setting)
 	}
 	available := smallerLimit(memlimit.FromCgroup, memlimit.FromSystem)
 	_, _ = memlimit.Set(memlimit.WithProvider(available), memlimit.WithRatio(memory.MachinePart)) // serve warns if there is no limit
+	return memory.RuntimeLimit()
 }
 
 // smallerLimit returns the smaller of two limits, or the one that is known. A container may have a limit

@@ -16,6 +16,8 @@ const (
 	Series                 // indexes and route caches, also indexes that only queries still hold
 	SeriesPeak             // what the series will need at the end of the bucket
 	PageCache              // pages of blocks, and what queries derive from them
+	Rules                  // loaded rules and their alerts
+	Forms                  // large bodies of requests that store no samples
 	users
 )
 
@@ -95,5 +97,6 @@ func (l *Ledger) FlushesLag(p *Plan) bool {
 // keep all grow with them, and reserve nothing.
 func (l *Ledger) BesideQueries(p *Plan) int64 {
 	caches := max(l.held(PageCache), p.PageCache) + p.ResultCache
-	return caches + p.Writes/2 + max(l.held(Memcaches), p.Memcaches) + l.held(Series)*3/2
+	tenants := l.held(Rules) + l.held(Forms)
+	return caches + tenants + p.Writes/2 + max(l.held(Memcaches), p.Memcaches) + l.held(Series)*3/2
 }

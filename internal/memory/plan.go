@@ -51,8 +51,12 @@ type Shares struct {
 	MetricUse int64
 	// Metadata bounds the metadata of all tenants' metrics in one bucket. It is no part of Series.
 	Metadata int64
-	// Alerts bounds the alerts of each tenant.
-	Alerts int64
+	// Rules and Alerts bound the loaded rules of all tenants, and their alerts.
+	Rules, Alerts int64
+	// LargestWrite bounds what a single write may take to translate its body.
+	LargestWrite int64
+	// Forms bounds the large bodies of all requests that store no samples, as they are sent.
+	Forms int64
 	// List is what a list of series may take to remember those that it has sent.
 	List int64
 	// RowBuffers bounds the memory that queries lend to their rows, and use again.
@@ -77,7 +81,10 @@ func SharesOf(limit int64) Shares {
 		WriteCaches:   limit / 32,
 		MetricUse:     min(limit/64, MaxMetricUse),
 		Metadata:      limit / 32,
-		Alerts:        limit / 16,
+		Rules:         limit / 4,
+		Alerts:        limit / 8,
+		LargestWrite:  limit / 2,
+		Forms:         limit / 64,
 		List:          limit / 32,
 		RowBuffers:    min(limit/32, maxRowBuffers),
 		Growth:        max(limit-largeLimit, 0) / growthPart,

@@ -3,7 +3,6 @@ package writepath
 import (
 	"errors"
 	"io"
-	"slices"
 )
 
 // ErrTooLong is the error of ReadBody for a body over its limit.
@@ -28,7 +27,10 @@ func ReadBody(dst []byte, body io.Reader, length, limit int64, reserve func(from
 			if err := reserve(size, next); err != nil {
 				return dst, err
 			}
-			dst, size = slices.Grow(dst, int(next-size)), next
+			if int64(cap(dst)) < next {
+				dst = append(make([]byte, 0, next), dst...) // slices.Grow would take up to a quarter more
+			}
+			size = next
 		}
 		n, err := body.Read(dst[len(dst):size])
 		switch dst = dst[:len(dst)+n]; {
