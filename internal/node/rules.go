@@ -96,6 +96,7 @@ func (s *ruleService) newRuler(samples promql.Queryable, o Options) (*ruler.Rule
 		Samples:     func(tenant quorate.TenantID) storage.Queryable { return promql.ForTenant(samples, tenant) },
 		Write:       s.writeResults,
 		Limits:      s.limitsOf,
+		RuleBytes:   memoryPlan(s.settings).Rules,
 		AlertBytes:  memoryPlan(s.settings).Alerts,
 		Notify:      to,
 		ExternalURL: externalURL,

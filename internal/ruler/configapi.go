@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -82,22 +83,51 @@ func (a *configAPI) groups(r *http.Request) ([]*metasvc.RuleGroup, error) {
 	return list, nil
 }
 
-// list answers with the groups by namespace.
+// list answers with the groups by namespace. It encodes one at a time, since the tree of all takes hundreds of megabytes.
 func (a *configAPI) list(w http.ResponseWriter, r *http.Request) {
 	groups, err := a.groups(r)
-	if err != nil {
-		refuse(w, err)
+	if err != nil || len(groups) == 0 {
+		respond(w, []byte("{}\n"), err)
 		return
 	}
-	namespaces := mapping()
 	for i, g := range groups {
-		if i == 0 || g.Namespace != groups[i-1].Namespace {
-			namespaces.Content = append(namespaces.Content, scalar(g.Namespace), sequence())
+		text, err := a.encodeInList(r, g, i == 0 || g.Namespace != groups[i-1].Namespace)
+		if err != nil && i > 0 {
+			panic(http.ErrAbortHandler) // so that the client sees that it has not all
 		}
-		list := namespaces.Content[len(namespaces.Content)-1]
-		list.Content = append(list.Content, listed(r, g))
+		if !respond(w, text, err) {
+			return
+		}
 	}
-	respond(w, namespaces)
+}
+
+// encodeInList returns the lines of a group in the list. The first of a namespace begins with that.
+func (a *configAPI) encodeInList(r *http.Request, g *metasvc.RuleGroup, first bool) ([]byte, error) {
+	below := func(key string) func(*yaml.Node) *yaml.Node {
+		return func(group *yaml.Node) *yaml.Node { return mapping(scalar(key), sequence(group)) }
+	}
+	if first {
+		return a.encodeGroup(r, g, below(g.Namespace))
+	}
+	text, err := a.encodeGroup(r, g, below("any"))
+	_, rest, _ := bytes.Cut(text, []byte("\n"))
+	return rest, err
+}
+
+// encodeGroup returns the document that wrap makes of a group, when there is memory for that.
+func (a *configAPI) encodeGroup(r *http.Request, g *metasvc.RuleGroup, wrap func(*yaml.Node) *yaml.Node) (text []byte, err error) {
+	name, err := a.tenancy.FromRequest(r)
+	if err != nil {
+		return nil, err
+	}
+	err = a.room(r.Context(), name, func(take func(int) error) error {
+		tree, err := listed(r, g, take)
+		if err == nil {
+			text, err = encode(wrap(tree))
+		}
+		return err
+	})
+	return text, err
 }
 
 // get answers with one group.
@@ -109,7 +139,8 @@ func (a *configAPI) get(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, g := range groups {
 		if g.Name == r.PathValue("group") {
-			respond(w, listed(r, g))
+			text, err := a.encodeGroup(r, g, func(group *yaml.Node) *yaml.Node { return group })
+			respond(w, text, err)
 			return
 		}
 	}
@@ -277,30 +308,44 @@ func accept(w http.ResponseWriter) {
 	_, _ = io.WriteString(w, `{"status":"success","data":null,"errorType":"","error":""}`)
 }
 
-// respond answers with YAML.
-func respond(w http.ResponseWriter, tree *yaml.Node) {
-	text, err := encode(tree)
+// respond sends YAML, or else the error. It reports whether more may follow.
+func respond(w http.ResponseWriter, text []byte, err error) bool {
 	if err != nil {
 		refuse(w, err)
-		return
+		return false
 	}
 	w.Header().Set("Content-Type", "application/yaml")
-	_, _ = w.Write(text)
+	_, err = w.Write(text)
+	return err == nil
 }
+
+// treeBytesPerLabelByte is the memory of a YAML tree for each byte that sharedLabelBytes counts.
+const treeBytesPerLabelByte = 32
 
 // listed returns a group for the answer to a request, with its comments. A group that cannot
 // be read is listed without rules, so that clients can read the others, and replace this one.
-func listed(r *http.Request, g *metasvc.RuleGroup) *yaml.Node {
-	stored, err := readStored(g.Text)
-	if err != nil {
-		name := scalar("name")
-		name.HeadComment = commented("This group is not evaluated: " + err.Error() + "\nSend it again. Its stored text is:\n" + g.Text)
-		return mapping(name, scalar(g.Name), scalar("rules"), sequence())
+// The error is that of take, which is called before memory is used.
+func listed(r *http.Request, g *metasvc.RuleGroup, take func(bytes int) error) (*yaml.Node, error) {
+	if err := take(yamlfile.BytesToRead([]byte(g.Text))); err != nil {
+		return nil, err
 	}
-	if r.URL.Query().Has("subtype") { // Grafana passes this parameter of its own API on
-		return forGrafana(stored.tree)
+	stored, invalid := readStored(g.Text)
+	if invalid != nil {
+		return unreadable(g, invalid), nil
 	}
-	return stored.tree
+	if !r.URL.Query().Has("subtype") { // Grafana passes this parameter of its own API on
+		return stored.tree, nil
+	}
+	if err := take(treeBytesPerLabelByte * sharedLabelBytes(stored.Labels, len(stored.Rules))); err != nil {
+		return nil, err
+	}
+	return forGrafana(stored.tree), nil
+}
+
+func unreadable(g *metasvc.RuleGroup, why error) *yaml.Node {
+	name := scalar("name")
+	name.HeadComment = commented("This group is not evaluated: " + why.Error() + "\nSend it again. Its stored text is:\n" + g.Text)
+	return mapping(name, scalar(g.Name), scalar("rules"), sequence())
 }
 
 func commented(text string) string {

@@ -38,8 +38,12 @@ func (storedGroups) SetRules(context.Context, metasvc.SetRules) (int, error) { r
 func (m storedGroups) request(t *testing.T, method, path string) *httptest.ResponseRecorder {
 	t.Helper()
 	w := httptest.NewRecorder()
-	ConfigHandler(m, tenancy.Config{}, oneTenant{}, Permit{}, nil, false).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, "/config/v1/rules"+path, http.NoBody))
+	ConfigHandler(m, tenancy.Config{}, oneTenant{}, Permit{}, anyRoom, false).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, "/config/v1/rules"+path, http.NoBody))
 	return w
+}
+
+func anyRoom(_ context.Context, _ string, work func(func(int) error) error) error {
+	return work(anyMemory)
 }
 
 // read decodes an answer as Grafana does: it must be YAML without unknown fields.

@@ -16,18 +16,25 @@ import (
 type definition struct {
 	group  rulefmt.RuleGroup
 	parser groupParser
+	// bytes is the memory of the loaded group. It is 0 for a stand-in.
+	bytes int64
 }
 
-// define parses a stored group. If that fails, it also returns a group with one rule that must not
-// be evaluated. That rule shows the error, because Prometheus' API knows no health of groups and
-// leaves out those without rules.
+// define parses a stored group. If that fails, it also returns the group's stand-in.
 func define(g *metasvc.RuleGroup) (definition, error) {
 	group, err := parseGroup(g.Text)
 	if err != nil {
-		group = rulefmt.RuleGroup{Name: g.Name, Rules: []rulefmt.Rule{{Record: g.Name, Expr: `"the rules of this group cannot be read"`}}}
-		err = fmt.Errorf("its stored text is invalid, send it again: %w", err)
+		return standIn(g), fmt.Errorf("its stored text is invalid, send it again: %w", err)
 	}
-	return definition{group, parserOf(group)}, err
+	parser := parserOf(group)
+	return definition{group, parser, heldBytes(g.Text, group, parser)}, nil
+}
+
+// standIn returns a group with one rule that must not be evaluated. That rule shows why a group is not
+// loaded, because Prometheus' API knows no health of groups and leaves out those without rules.
+func standIn(g *metasvc.RuleGroup) definition {
+	group := rulefmt.RuleGroup{Name: g.Name, Rules: []rulefmt.Rule{{Record: g.Name, Expr: `"the rules of this group cannot be read"`}}}
+	return definition{group: group, parser: parserOf(group)}
 }
 
 // Load returns the group.
@@ -40,9 +47,13 @@ func (d *definition) Parse(expression string) (parser.Expr, error) {
 	return d.parser.ParseExpr(expression)
 }
 
-// unevaluated returns a group for Prometheus' API whose state this node does not have.
+// unevaluated returns a group whose state this node does not have. Its expressions are only texts, since
+// nothing counts its memory.
 func (r *Ruler) unevaluated(g *metasvc.RuleGroup, health rules.RuleHealth, why error) (list Groups) {
+	r.parsing.Lock()
+	defer r.parsing.Unlock()
 	d, err := define(g)
+	d.parser.asTexts = true
 	if err != nil {
 		health, why = rules.HealthBad, notEvaluated(err)
 	}

@@ -187,4 +187,6 @@ func mapping(keysAndValues ...*yaml.Node) *yaml.Node {
 	return &yaml.Node{Kind: yaml.MappingNode, Content: keysAndValues}
 }
 
-func sequence() *yaml.Node { return &yaml.Node{Kind: yaml.SequenceNode} }
+func sequence(elements ...*yaml.Node) *yaml.Node {
+	return &yaml.Node{Kind: yaml.SequenceNode, Content: elements}
+}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/ruler/rulememory"
 	"github.com/quorate/quorate/internal/ruler/templatelimit"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -54,10 +55,14 @@ type evaluation struct {
 	recorded atomic.Int64
 	// updates counts the edits that wait for the manager.
 	updates atomic.Int32
+	// memory is that of the tenant's rules. lacks is what the group needs of it, if it has not fitted.
+	memory *rulememory.Share
+	lacks  atomic.Int64
 
 	updating sync.Mutex
 	// definition is what the manager loads in an update.
 	definition definition
+	stopped    bool
 
 	// Only the group's own goroutine uses the other fields.
 
@@ -82,7 +87,8 @@ type evaluation struct {
 func (r *Ruler) beginLocked(ctx context.Context, g *metasvc.RuleGroup) *evaluation {
 	e := &evaluation{ruler: r, tenant: g.Tenant, logger: r.config.Logger.With("tenant_id", uint64(g.Tenant), "namespace", g.Namespace, "group", g.Name)}
 	e.unended = make(map[*rules.AlertingRule][]labels.Labels)
-	e.alerts = r.shareLocked(g.Tenant).Account()
+	share := r.shareLocked(g.Tenant)
+	e.memory, e.alerts = share.rules, share.alerts.Account()
 	e.end = func(removed removal, grace time.Duration) { r.background.Go(func() { r.end(ctx, removed, grace) }) }
 	evaluating, cancel := context.WithCancel(ctx)
 	e.cancel = cancel
@@ -126,18 +132,19 @@ func (e *evaluation) update() {
 	defer e.updates.Add(-1)
 	e.updating.Lock()
 	defer e.updating.Unlock()
-	g, evaluate := e.record.Load(), e.evaluate
+	if e.stopped {
+		return
+	}
+	g, evaluate, earlier := e.record.Load(), e.evaluate, e.definition
 	var invalid error
-	if e.definition, invalid = define(g); invalid != nil {
-		evaluate = func(context.Context, *rules.Group, time.Time) {}
+	if e.definition, invalid = e.admit(g); invalid != nil {
+		evaluate = e.awaitMemory
 	}
 	before := e.manager.RuleGroups()
 	failed := e.manager.Update(defaultInterval, []string{g.Namespace}, e.ruler.config.Notify.ExternalLabels, e.ruler.externalURL().String(), evaluate)
 	groups := e.manager.RuleGroups()
-	if len(before) > 0 {
-		if removed := removedBy(before[0], groups[0]); len(removed) > 0 {
-			e.edits.add(removalOf(e.tenant, before[0], removed))
-		}
+	if earlier.bytes > 0 && len(before) > 0 {
+		e.retire(earlier, before[0], removedBy(before[0], groups[0]), e.edits.add)
 	}
 	if err := cmp.Or(invalid, failed); err != nil {
 		e.logger.Error("rule group cannot be evaluated", "err", err)
@@ -155,15 +162,27 @@ func (e *evaluation) stop(removed bool) {
 	e.updating.Lock()
 	defer e.updating.Unlock()
 	e.manager.Stop()
+	e.stopped = true
 	e.alerts.Reset()
-	for _, r := range e.edits.take(func(removal) bool { return true }) {
-		e.end(r, graceOf(r.group))
-	}
-	if removed {
-		for _, g := range e.manager.RuleGroups() {
-			e.end(removalOf(e.tenant, g, g.Rules()), graceOf(g))
+	e.endAllEdited()
+	for _, g := range e.manager.RuleGroups() {
+		var ended []rules.Rule
+		if removed && e.definition.bytes > 0 {
+			ended = g.Rules()
 		}
+		e.retire(e.definition, g, ended, func(r removal) { e.end(r, graceOf(g)) })
 	}
+}
+
+// retire releases the memory of a group that is no longer loaded. If rules of it have to end, their removal does that.
+func (e *evaluation) retire(d definition, g *rules.Group, ended []rules.Rule, end func(removal)) {
+	if len(ended) == 0 {
+		e.releaser(d)()
+		return
+	}
+	r := removalOf(e.tenant, g, ended)
+	r.release = e.releaser(d)
+	end(r)
 }
 
 // mine reports whether this node still has to evaluate the group.

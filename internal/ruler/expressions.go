@@ -23,8 +23,10 @@ type groupParser struct {
 	parser.Parser
 	// oversized has the errors of the expressions that exceed a limit.
 	oversized map[string]error
-	// bytes is the memory for parsing the largest other one.
-	bytes int
+	// bytes is the memory for parsing the largest other one, and allBytes that for all of them.
+	bytes, allBytes int
+	// asTexts treats all expressions as oversized ones.
+	asTexts bool
 }
 
 func newGroupParser(expressions []string) groupParser {
@@ -42,7 +44,7 @@ func newGroupParser(expressions []string) groupParser {
 		case sum > allowed:
 			p.oversized[e] = fmt.Errorf("the regular expressions of the group expand to %d bytes, over its limit of %d; use fewer repetitions such as {1000}", sum, allowed)
 		default:
-			used, p.bytes = sum, max(p.bytes, size.Bytes())
+			used, p.bytes, p.allBytes = sum, max(p.bytes, size.Bytes()), p.allBytes+size.Bytes()
 		}
 	}
 	return p
@@ -70,7 +72,7 @@ func (g ruleGroup) parser() groupParser {
 // its text, which is all that Prometheus' rule evaluates. So it is parsed only as a query, within the limits and
 // the memory of queries, and fails alone.
 func (p groupParser) ParseExpr(expression string) (parser.Expr, error) {
-	if p.oversized[expression] == nil {
+	if p.oversized[expression] == nil && !p.asTexts {
 		return p.Parser.ParseExpr(expression)
 	}
 	name := &labels.Matcher{Type: labels.MatchEqual, Name: labels.MetricName, Value: expression}
@@ -88,11 +90,11 @@ func (g ruleGroup) checkExpressionSizes() error {
 	return nil
 }
 
-// expressionBytes returns the memory for checking the expressions of sections, one after the other.
-func expressionBytes(sections []section) (most int) {
+// checkBytes returns the memory for checking the groups of sections, one after the other.
+func checkBytes(sections []section) (most int) {
 	for _, s := range sections {
 		for _, g := range s.groups {
-			most = max(most, g.parser().bytes)
+			most = max(most, g.parser().bytes+len(g.Rules)*bytesPerCheckedRule)
 		}
 	}
 	return most

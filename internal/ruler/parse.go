@@ -66,7 +66,7 @@ func parseRequest(namespace string, body []byte, take func(bytes int) error) (co
 	if err != nil {
 		return nil, quorate.Errorf(quorate.Invalid, "rules: %w", err)
 	}
-	if err := take(expressionBytes(sections)); err != nil {
+	if err := take(checkBytes(sections)); err != nil {
 		return nil, fmt.Errorf("rules: %w", err)
 	}
 	groups, err := checkGroups(sections)

@@ -39,6 +39,8 @@ type removal struct {
 	end time.Time
 	// settled is a group that has stored its results for that time, or 0.
 	settled metasvc.RuleGroupID
+	// release is called at the end, since the removal keeps the whole group in memory. It may be nil.
+	release func()
 }
 
 // removalOf returns the removal of rules that have just stopped.
@@ -106,6 +108,13 @@ func (e *evaluation) endEdited(at time.Time) {
 	}
 }
 
+// endAllEdited ends the rules that edits have removed, if no evaluation follows.
+func (e *evaluation) endAllEdited() {
+	for _, r := range e.edits.take(func(removal) bool { return true }) {
+		e.end(r, graceOf(r.group))
+	}
+}
+
 // mayGoOnIn reports whether one of some rules may have the same results as a removed one.
 func (r removal) mayGoOnIn(others []rules.Rule) bool {
 	return slices.ContainsFunc(others, func(other rules.Rule) bool {
@@ -142,6 +151,9 @@ func (r *Ruler) endAsDeputy(ctx context.Context, g *metasvc.RuleGroup) {
 // end ends the series and alerts of removed rules, except for those that heirs go on with. It waits for
 // at least the grace.
 func (r *Ruler) end(ctx context.Context, removed removal, grace time.Duration) {
+	if removed.release != nil {
+		defer removed.release()
+	}
 	heirs, err := r.awaitHeirs(ctx, removed, grace)
 	for began := time.Now(); err == nil && r.served(ctx, removed.tenant); {
 		err = r.endResults(ctx, removed, heirs)

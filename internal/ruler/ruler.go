@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/nodeproto"
 	"github.com/quorate/quorate/internal/ruler/notify"
-	"github.com/quorate/quorate/internal/ruler/templatelimit"
 	"github.com/quorate/quorate/internal/transfer/writepath"
 	"github.com/quorate/quorate/metasvc"
 )
@@ -55,8 +54,8 @@ type Config struct {
 	// Write stores series of a tenant, as writepath.StoreSeries does.
 	Write  func(ctx context.Context, tenant string, series []prompb.TimeSeries) (writepath.Result, error)
 	Limits TenantLimits
-	// AlertBytes bounds the memory of each tenant's alerts on this node. 0 means defaultAlertBytes.
-	AlertBytes int64
+	// RuleBytes and AlertBytes bound the memory of all tenants' loaded rules, and of their alerts, on this node. 0 means a default.
+	RuleBytes, AlertBytes int64
 
 	// Notify says where alerts go. Its external labels are also $externalLabels in templates.
 	Notify notify.Config
@@ -70,9 +69,6 @@ type Config struct {
 	Registerer prometheus.Registerer
 }
 
-// defaultAlertBytes is for a node without a limit of memory.
-const defaultAlertBytes = 512 << 20
-
 // Ruler evaluates the rule groups of this node.
 type Ruler struct {
 	config   Config
@@ -83,6 +79,9 @@ type Ruler struct {
 	outputs  outputs
 	// ending lets one removal at a time read its series, since a whole directory may go at once.
 	ending sync.Mutex
+	// parsing lets one stored group at a time be parsed, which takes fifty times its size. A starting node gets all at once.
+	parsing sync.Mutex
+	pools   pools
 
 	mu sync.Mutex
 	// known are the groups of all nodes.
@@ -90,7 +89,7 @@ type Ruler struct {
 	// running are the groups that this node evaluates.
 	running map[metasvc.RuleGroupID]*evaluation
 	// shares are those of the tenants with running groups.
-	shares map[quorate.TenantID]*templatelimit.Share
+	shares map[quorate.TenantID]share
 	// unassigned are the groups that have no node.
 	unassigned map[metasvc.RuleGroupID]Failure
 	// background has the rule managers, the evaluations that are being stopped, and the removals.
@@ -101,7 +100,7 @@ type Ruler struct {
 // invalid setting.
 func New(config Config) (*Ruler, error) {
 	r := &Ruler{config: config, unread: rules.NewGroupMetrics(nil), running: make(map[metasvc.RuleGroupID]*evaluation)}
-	r.shares = make(map[quorate.TenantID]*templatelimit.Share)
+	r.pools, r.shares = newPools(config), make(map[quorate.TenantID]share)
 	var err error
 	if r.metrics, err = newMetrics(config.Registerer, r); err != nil {
 		return nil, err
@@ -178,15 +177,7 @@ func (r *Ruler) follow(ctx context.Context, groups []*metasvc.RuleGroup) {
 	}
 	r.known, r.unassigned = groups, unassigned
 	r.notifier.Keep(tenants)
-	maps.DeleteFunc(r.shares, func(tenant quorate.TenantID, _ *templatelimit.Share) bool { return !tenants[tenant] })
-}
-
-// shareLocked returns what a tenant's templates and alerts may take of this node.
-func (r *Ruler) shareLocked(tenant quorate.TenantID) *templatelimit.Share {
-	if r.shares[tenant] == nil {
-		r.shares[tenant] = templatelimit.NewShare(cmp.Or(r.config.AlertBytes, defaultAlertBytes))
-	}
-	return r.shares[tenant]
+	maps.DeleteFunc(r.shares, func(tenant quorate.TenantID, _ share) bool { return !tenants[tenant] })
 }
 
 // groups returns the number of groups that this node evaluates.

@@ -172,7 +172,7 @@ func (g ruleGroup) checkLimit() error {
 
 // text checks a group, and returns it as YAML that needs no other part of its document.
 func (g ruleGroup) text() (string, error) {
-	if err := cmp.Or(g.checkTemplateSizes(), g.checkExpressionSizes()); err != nil {
+	if err := cmp.Or(g.checkTemplateSizes(), g.checkExpressionSizes(), g.checkSharedLabels()); err != nil {
 		return "", err
 	}
 	if _, err := g.check(); err != nil {

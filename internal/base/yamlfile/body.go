@@ -35,7 +35,7 @@ func CheckBody(text []byte, take func(bytes int) error) error {
 	if marks > maxValues {
 		return quorate.Errorf(quorate.Invalid, "the YAML has %d commas, colons, dashes and other signs that may begin a value, over the limit of %d", marks, maxValues)
 	}
-	if err := take(marks*bytesPerValue + bytes.Count(text, []byte("\n"))*bytesPerLine + len(text)*bytesPerByte); err != nil {
+	if err := take(BytesToRead(text)); err != nil {
 		return err
 	}
 	documents, _ := decode(text) // none if it is invalid
@@ -44,6 +44,11 @@ func CheckBody(text []byte, take func(bytes int) error) error {
 		return quorate.Errorf(quorate.Invalid, "%w", err)
 	}
 	return take(max(c.values-marks, 0) * bytesPerValue)
+}
+
+// BytesToRead returns the peak memory for a text in UTF-8, without what its aliases stand for.
+func BytesToRead(text []byte) int {
+	return countMarks(text)*bytesPerValue + bytes.Count(text, []byte("\n"))*bytesPerLine + len(text)*bytesPerByte
 }
 
 // countMarks counts the characters that may begin a value or a comment, also those within texts. Each adds

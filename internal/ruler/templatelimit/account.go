@@ -1,9 +1,9 @@
 package templatelimit
 
 import (
-	"sync/atomic"
-
 	"github.com/prometheus/prometheus/rules"
+
+	"github.com/quorate/quorate/internal/ruler/rulememory"
 )
 
 // alertBytes is the memory of an alert besides its labels and annotations.
@@ -11,16 +11,17 @@ const alertBytes = 256
 
 // Share is a tenant's part of a node. It is safe for concurrent use.
 type Share struct {
-	// limit bounds held, the memory of the tenant's alerts. One rule may take half of it.
-	limit int64
-	held  atomic.Int64
+	// alerts is the memory of the tenant's alerts. One rule may take half of what a tenant gets alone.
+	alerts *rulememory.Share
 	// turn lets one large trial run at a time, so that a tenant's templates take one core and the
 	// memory of one expansion.
 	turn chan struct{}
 }
 
-// NewShare returns the share of a tenant whose alerts may take some bytes.
-func NewShare(bytes int64) *Share { return &Share{limit: bytes, turn: make(chan struct{}, 1)} }
+// NewShare returns the share of a tenant whose alerts take their memory from a pool.
+func NewShare(alerts *rulememory.Pool) *Share {
+	return &Share{alerts: alerts.Share(), turn: make(chan struct{}, 1)}
+}
 
 // Account has what the alerts of one group take of a Share. One goroutine at a time may use it.
 type Account struct {
@@ -36,7 +37,7 @@ func (s *Share) Account() *Account {
 // Reset counts the alerts of some rules instead of those that it has. Without rules, it releases all.
 func (a *Account) Reset(list ...*rules.AlertingRule) {
 	for _, bytes := range a.held {
-		a.share.held.Add(-bytes)
+		a.share.alerts.Add(-bytes)
 	}
 	clear(a.held)
 	for _, rule := range list {
@@ -55,17 +56,17 @@ func (a *Account) recount(rule *rules.AlertingRule) {
 
 // reserve counts a part of an alert that a rule is about to create. Its old alerts exist until all new ones do.
 func (a *Account) reserve(rule *rules.AlertingRule, bytes int) error {
-	ofTenant := a.add(rule, int64(bytes))
-	switch limit := a.share.limit; {
-	case a.held[rule] > limit/2:
-		return exceeded("the old and new alerts of the rule need over %d MiB, which is the limit on this node", limit/2>>20)
-	case ofTenant > limit:
-		return exceeded("the alerts of the tenant need over %d MiB, which is the limit on this node", limit>>20)
+	a.add(rule, int64(bytes))
+	switch alerts := a.share.alerts; {
+	case a.held[rule] > alerts.Alone()/2:
+		return exceeded("the old and new alerts of the rule need over %d MiB, which is the limit on this node", alerts.Alone()/2>>20)
+	case !alerts.Fits(0):
+		return exceeded("the alerts of the tenant need over %d MiB, which is the limit on this node", alerts.Limit()>>20)
 	}
 	return nil
 }
 
-func (a *Account) add(rule *rules.AlertingRule, bytes int64) (ofTenant int64) {
+func (a *Account) add(rule *rules.AlertingRule, bytes int64) {
 	a.held[rule] += bytes
-	return a.share.held.Add(bytes)
+	a.share.alerts.Add(bytes)
 }

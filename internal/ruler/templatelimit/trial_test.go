@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/waiting"
+	"github.com/quorate/quorate/internal/ruler/rulememory"
 )
 
 var (
@@ -94,7 +95,7 @@ func TestUsualTemplatesGiveWhatPrometheusGives(t *testing.T) {
 		`{{ externalURL }}{{ graphLink "up" }} {{ urlquery "a b" 1 }} {{ html "<" }} {{ js "'" }} {{ println 1 2 }} {{ index $labels "instance" | title }} {{ and 0 (first nil) }}`,
 	} {
 		rule, plain := ruleWith(text), ruleWith(text)
-		reserved, err := evaluate(t, NewShare(1<<30).Account(), rule, series(1))
+		reserved, err := evaluate(t, NewShare(rulememory.NewPool(1<<30)).Account(), rule, series(1))
 		require.NoError(t, err, text)
 		_, err = plain.Eval(t.Context(), 0, time.Unix(1e9, 0), query, externalURL, 0)
 		require.NoError(t, err, text)
@@ -111,7 +112,7 @@ func TestAnOrdinaryErrorIsTheTextOfTheAlert(t *testing.T) {
 		`{{ query "0" | first }}`, `{{ query "bad" }}`, `{{ match "(" "" }}`, `{{ $labels.instance "a" }}`, `{{ "a" | .Labels.instance }}`, `{{ _leave 1 }}`, `{{ if }}`,
 	} {
 		rule := ruleWith(text)
-		_, err := evaluate(t, NewShare(1<<30).Account(), rule, series(1))
+		_, err := evaluate(t, NewShare(rulememory.NewPool(1<<30)).Account(), rule, series(1))
 		require.NoError(t, err, text)
 		require.Contains(t, rule.ActiveAlerts()[0].Annotations.Get("text"), "<error expanding template", text)
 	}
@@ -153,12 +154,12 @@ func TestATemplateOverALimitIsTheErrorOfItsRule(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				share := NewShare(1 << 30)
+				share := NewShare(rulememory.NewPool(1 << 30))
 				_, err := evaluate(t, share.Account(), ruleWith(c.text), series(1))
 				require.ErrorContains(t, err, c.want)
 				require.ErrorContains(t, err, `annotation "text"`)
 				require.Equal(t, quorate.Invalid, quorate.KindOf(err))
-				require.Zero(t, share.held.Load())
+				require.True(t, share.alerts.Fits(share.alerts.Alone()), "memory is still held")
 				require.Empty(t, share.turn)
 			})
 		})
@@ -166,12 +167,12 @@ func TestATemplateOverALimitIsTheErrorOfItsRule(t *testing.T) {
 }
 
 func TestTheStepsOfAllAlertsCountTogether(t *testing.T) {
-	_, err := evaluate(t, NewShare(1<<30).Account(), ruleWith(`{{ match "^a{1000}" (printf "%25000s" "") }}`), series(100))
+	_, err := evaluate(t, NewShare(rulememory.NewPool(1<<30)).Account(), ruleWith(`{{ match "^a{1000}" (printf "%25000s" "") }}`), series(100))
 	require.ErrorContains(t, err, "for all its alerts")
 }
 
 func TestAlertsStayWithinTheShareOfTheirTenant(t *testing.T) {
-	share, text := NewShare(8<<20), strings.Repeat("x", 100<<10)
+	share, text := NewShare(rulememory.NewPool(16<<20)), strings.Repeat("x", 100<<10)
 	first, second := share.Account(), share.Account()
 	_, err := evaluate(t, first, ruleWith(text), series(50))
 	require.ErrorContains(t, err, "alerts of the rule")
@@ -189,10 +190,23 @@ func TestAlertsStayWithinTheShareOfTheirTenant(t *testing.T) {
 	}
 }
 
+func TestTheAlertsOfAllTenantsStayWithinTheirPool(t *testing.T) {
+	pool, text := rulememory.NewPool(16<<20), strings.Repeat("x", 100<<10)
+	for range 4 {
+		_, err := evaluate(t, NewShare(pool).Account(), ruleWith(text), series(30))
+		require.NoError(t, err)
+	}
+	large := NewShare(pool).Account()
+	_, err := evaluate(t, large, ruleWith(text), series(30))
+	require.ErrorContains(t, err, "alerts of the tenant")
+	_, err = evaluate(t, NewShare(pool).Account(), ruleWith(text), series(5))
+	require.NoError(t, err)
+}
+
 func TestOnlyLargeTrialsOfATenantTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const large = `{{ len (printf "%500000s" "") }}`
-		share := NewShare(1 << 30)
+		share := NewShare(rulememory.NewPool(1 << 30))
 		holder := begin(share.Account(), ruleWith(large))
 		_, err := holder.Run(t.Context(), series(1))
 		require.NoError(t, err)
