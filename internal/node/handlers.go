@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -103,6 +104,8 @@ func (g *gateway) buildHandlers() error {
 	}
 	g.memory.Track(memory.Writes, writes.InflightBytes)
 	g.memory.Track(memory.Queries, queries.MemoryBytes)
+	g.memory.Track(memory.Rules, g.rules.ruler.MemoryBytes)
+	g.memory.Track(memory.Forms, g.routes.forms.memoryBytes)
 	g.serveHandlers(s, writes, queries)
 	return nil
 }
@@ -172,6 +175,7 @@ func (g *gateway) writeConfig(s *config.Config) remote.Config {
 		MaxWireBytes:     int64(s.Write.MaxWireBytes),
 		MaxDecodedBytes:  int64(s.Write.MaxDecodedBytes),
 		MaxInflightBytes: int64(s.Write.MaxInFlightBytes),
+		MaxReservedBytes: plan.LargestWrite,
 		SpareBytes:       func() int64 { return g.memory.SpareForWrites(plan) },
 		FlushesLag:       func() bool { return g.memory.FlushesLag(plan) || g.fitness.FlushesOfAPeerLag() },
 		CacheBytes:       plan.WriteCaches,
@@ -253,7 +257,7 @@ func (g *gateway) queryConfig(s *config.Config) promql.Config {
 			MaxMemoryBytes:     int(s.Query.MaxMemoryBytes),
 			SpareBytes:         func() int64 { return g.memory.SpareForQueries(plan) },
 			BesideBytes:        func() int64 { return g.memory.BesideQueries(plan) },
-			ProcessMemoryBytes: plan.Limit,
+			ProcessMemoryBytes: cmp.Or(memory.HeapLimit(int64(s.MemoryBytes)), plan.Limit),
 			Lookback:           s.Query.Lookback,
 			Concurrency:        s.Query.Concurrency,
 			Processors:         g.options.Processors,

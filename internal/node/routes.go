@@ -57,6 +57,7 @@ type routeTable struct {
 	status    *status
 	listeners *listeners
 	vitals    *vitals.Recorder
+	forms     forms
 	requests  fairqueue.Usage // in progress on the listener for clients
 
 	handlers  *liveHandlers
@@ -241,10 +242,17 @@ func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 		handler := guard(r.need, r.refuse, shares.shared(tenancyOf(t.settings), r))
 		if r.protocol != "" {
 			handler = t.listeners.writes.counted(r.protocol, handler)
+		} else {
+			handler = t.bounded(r.need, handler)
 		}
 		mux.Handle(r.pattern, handler)
 	}
 	return mux
+}
+
+// bounded limits the bodies of a route that stores no samples. It comes before access control, whose audit log reads forms.
+func (t *routeTable) bounded(need access.Need, next http.Handler) http.Handler {
+	return t.forms.bounded(func(r *http.Request) string { return payerOf(r, tenancyOf(t.settings), need) }, next)
 }
 
 // watchRoutes returns the endpoints that say how the cluster does. They
@@ -379,7 +387,7 @@ func (t *routeTable) adminHandler() *http.ServeMux {
 	mux := http.NewServeMux()
 	control := t.listeners.access
 	for _, r := range t.adminRoutes() {
-		mux.Handle(r.pattern, control.RejectConfined(control.Trusted(r.need, r.handler)))
+		mux.Handle(r.pattern, t.bounded(r.need, control.RejectConfined(control.Trusted(r.need, r.handler))))
 	}
 
 	// GET /
@@ -395,7 +403,7 @@ func (t *routeTable) adminHandler() *http.ServeMux {
 	for path, profile := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		mux.Handle("/debug/pprof/"+path, control.RejectConfined(t.status.interruptible(profile)))
+		mux.Handle("/debug/pprof/"+path, t.bounded(access.AdminCluster, control.RejectConfined(t.status.interruptible(profile))))
 	}
 	mux.HandleFunc("GET /debug/pprof", func(w http.ResponseWriter, _ *http.Request) {
 		// The index has relative links. This redirect is relative too, because a proxy

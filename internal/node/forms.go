@@ -1,0 +1,97 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/slowclient"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
+)
+
+const (
+	// maxFormBytes is Go's limit for a form that is URL-encoded. It has none for the files of a multipart form.
+	maxFormBytes = 10 << 20
+	// formSlotBytes is the size up to which a body needs no turn, and the size of a slot.
+	formSlotBytes = 64 << 10
+	// formCopies is how often a body may be in memory: as it was read, for the audit log, as a string, and unescaped.
+	formCopies = 4
+	// defaultFormBytes is for a node without a limit of memory.
+	defaultFormBytes = 256 << 20
+)
+
+// forms bounds the bodies of all requests that store no samples: forms, rules and remote reads. Their handlers
+// read them whole, before they know what the request costs.
+type forms struct{ turns *fairqueue.Queue }
+
+// newForms returns a budget for bodies with some bytes together.
+func newForms(bytes int64) forms {
+	return forms{fairqueue.NewQueue(slotsOf(cmp.Or(bytes, defaultFormBytes)))}
+}
+
+func slotsOf(bytes int64) int { return int((bytes + formSlotBytes - 1) / formSlotBytes) }
+
+// memoryBytes estimates what the bodies with a turn take.
+func (f forms) memoryBytes() int64 { return int64(f.turns.Taken()) * formSlotBytes * formCopies }
+
+// bounded returns a handler whose large bodies wait for a turn when they are read, and keep it until the request ends.
+// payer is called then, which is after access control has checked the request.
+func (f forms) bounded(payer func(*http.Request) string, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if 0 <= r.ContentLength && r.ContentLength <= formSlotBytes {
+			next.ServeHTTP(w, r)
+			return
+		}
+		body := &formBody{ReadCloser: http.MaxBytesReader(w, r.Body, maxFormBytes), forms: f, request: r, payer: payer}
+		defer body.endTurn()
+		bounded := *r
+		bounded.Body = body
+		next.ServeHTTP(w, &bounded)
+	})
+}
+
+// formBody is a body that is large, or whose length is unknown.
+type formBody struct {
+	io.ReadCloser
+
+	forms   forms
+	request *http.Request
+	payer   func(*http.Request) string
+	read    int
+	turn    *fairqueue.Turn
+}
+
+// Read waits for the turn once the first slot is read.
+func (b *formBody) Read(p []byte) (int, error) {
+	if b.turn == nil && b.read >= formSlotBytes {
+		if err := b.awaitTurn(); err != nil {
+			return 0, err
+		}
+	}
+	n, err := b.ReadCloser.Read(p)
+	b.read += n
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+		err = quorate.Errorf(quorate.TooLarge, "the body is over the limit of %d MiB", maxFormBytes>>20)
+	}
+	return n, err
+}
+
+func (b *formBody) awaitTurn() error {
+	ctx, length := b.request.Context(), b.request.ContentLength
+	if length < 0 || length > maxFormBytes {
+		length = maxFormBytes
+	}
+	turn, err := b.forms.turns.Take(ctx, fairqueue.Tenant{Name: b.payer(b.request), Slots: slotsOf(length), Client: slowclient.Of(ctx)})
+	if err == nil {
+		b.turn = &turn
+	}
+	return err
+}
+
+func (b *formBody) endTurn() {
+	if b.turn != nil {
+		b.turn.End()
+	}
+}
