@@ -139,5 +139,21 @@ func (a *API) Room(ctx context.Context, tenant string, work func(take func(bytes
 	return text.run(ctx, work)
 }
 
+// withPrintingReserved is for an endpoint that answers with the request's expression in another form.
+func (a *API) withPrintingReserved(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		of, _ := requestOf(r.Context())
+		err := of.text.size.AddPrinting(len(of.parameters.Get("query")))
+		if err == nil {
+			err = of.text.reserve(r.Context())
+		}
+		if err != nil {
+			a.refuse(w, err)
+			return
+		}
+		next(w, r)
+	}
+}
+
 // TextLimits returns the limits for the expressions and selectors of a request.
 func (a *API) TextLimits() querytext.Limits { return a.config.Limits.text() }

@@ -3,6 +3,8 @@ package querytext
 import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/strutil"
+
+	"github.com/quorate/quorate"
 )
 
 // regexpArgument is the position of the regular expression among the arguments of label_replace.
@@ -71,6 +73,25 @@ func (s *Size) addTokens(lexer *parser.Lexer) {
 		}
 		s.parts++
 	}
+}
+
+const (
+	// maxPrintWork bounds the bytes that formatting an expression copies. It takes about a second.
+	maxPrintWork = 1 << 29
+	// printedPartBytes is the size of a part in a tree of JSON.
+	printedPartBytes = 128
+)
+
+// AddPrinting adds the memory for printing the expressions, which have some bytes, as a tree or with indents. Prometheus
+// copies all parts for each level above them, and formats them again at each. That cannot be cancelled, so the
+// error of kind Invalid rejects what would take long.
+func (s *Size) AddPrinting(bytes int) error {
+	if bytes*s.nesting*s.nesting > maxPrintWork {
+		return quorate.Errorf(quorate.Invalid, "the expression is too large to print: its %d bytes times the square of its %d levels are over the limit of %d",
+			bytes, s.nesting, maxPrintWork)
+	}
+	s.memory += 2 * (s.parts*printedPartBytes + bytes) * s.nesting
+	return nil
 }
 
 // unquote returns the value of a string. An escape can hide any character of a regular expression.

@@ -29,6 +29,9 @@ const (
 	// maxStreams is the maximum number of streams that a node serves at a time. Each has a
 	// request to the leader of every open set, and these share the connections between nodes.
 	maxStreams = 20
+	// memoryPerStream is the node's memory for each stream beyond minStreams. A stream holds
+	// a part of a log several times, which takes about 35 MiB if the writes were large.
+	memoryPerStream, minStreams = 128 << 20, 4
 	// maxRegexpBytes limits the regular expressions of a stream, which holds them for as long as it likes.
 	maxRegexpBytes = 128 << 10
 	// repeatEvery is how often the position is repeated while there is nothing new. So both
@@ -56,6 +59,8 @@ type Handler struct {
 	// Count is told which series a stream follows, at its start and then every hour. It may be nil.
 	Count  func(r *http.Request, tenant quorate.TenantID, filter seriesfilter.Filter)
 	Logger *slog.Logger
+	// MemoryBytes is the memory of the node, or 0. A small node serves fewer streams.
+	MemoryBytes int64
 
 	streams fairqueue.Usage
 }
@@ -69,8 +74,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	place := h.streams.Open(tenant, slowclient.Of(r.Context()))
 	defer place.Close()
-	if !place.TakeOrReclaim(1, maxStreams) {
-		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", maxStreams))
+	if most := h.mostStreams(); !place.TakeOrReclaim(1, most) {
+		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "this node already serves %d streams, try another one", most))
 		return
 	}
 	filter, err := h.filterOf(r, tenant)
@@ -110,6 +115,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Logger.Warn("a stream of writes has ended", "err", err)
 		panic(http.ErrAbortHandler) // so that the client sees that it has not all
 	}
+}
+
+func (h *Handler) mostStreams() int64 {
+	if h.MemoryBytes == 0 {
+		return maxStreams
+	}
+	return min(max(h.MemoryBytes/memoryPerStream, minStreams), maxStreams)
 }
 
 // filterOf returns the series that a request follows.
