@@ -270,7 +270,7 @@ func (q *request) takeRow() error {
 // takeLargeRow is takeRow for what takes more memory than a sample. It pays now and then, so that several
 // requests cannot each hold millions unpaid.
 func (q *request) takeLargeRow(paid *int) error {
-	if err := q.takeRow(); err != nil || q.rowsLeft%partRows != 0 {
+	if err := q.takeRow(); err != nil || q.unpaid(*paid) < partRows {
 		return err
 	}
 	err := q.pay(paid)
@@ -287,7 +287,7 @@ const rowBytes = 48
 // series or in the symbol table. The parts of a request use the same memory one after
 // the other, so only an increase is charged.
 func (q *request) pay(paid *int) error {
-	more := q.maxRows - q.rowsLeft - partRows - *paid
+	more := q.unpaid(*paid)
 	if more <= 0 || q.held == nil {
 		return nil
 	}
@@ -297,6 +297,9 @@ func (q *request) pay(paid *int) error {
 	*paid += more
 	return nil
 }
+
+// unpaid returns the number of rows that pay would charge.
+func (q *request) unpaid(paid int) int { return q.maxRows - q.rowsLeft - partRows - paid }
 
 // batchRowBytes is the approximate memory of a row or series beyond the request's columns: its route, and its
 // place in a batch, in a message to the leader, and in a log entry.

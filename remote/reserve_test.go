@@ -39,3 +39,14 @@ func TestAPartOfTheLargestRequestFits(t *testing.T) {
 	require.Equal(t, quorate.Invalid, quorate.KindOf(take(1)))
 	release()
 }
+
+func TestLargeRowsArePaidWhateverLiesBetweenThem(t *testing.T) {
+	const rows = 4 * partRows
+	q := &request{maxRows: rows, rowsLeft: rows, held: (&budget{limit: rows * rowBytes, usage: new(usage)}).open("acme", nil)}
+	defer q.held.release()
+	for range rows / 2 {
+		require.NoError(t, q.takeLargeRow(&q.paidRows))
+		require.NoError(t, q.takeRow())
+	}
+	require.GreaterOrEqual(t, q.held.Held(), int64(2*partRows*rowBytes))
+}
