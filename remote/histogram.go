@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -11,12 +12,21 @@ import (
 	"github.com/quorate/quorate/internal/wire"
 )
 
+// maxPartHistograms is below Config.MaxRows, since a histogram takes several times the memory of other rows. Only a
+// part with one huge series reaches it.
+const maxPartHistograms = 1 << 19
+
+var errTooManyHistograms = errors.New("too many histograms")
+
 // addHistogram adds a Histogram message of either version. They have the same fields,
 // except that 1.0 has no start timestamp. The generated code decodes it, since a
 // histogram costs as much as a hundred samples in any case.
 func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	if err := q.takeLargeRow(&q.paidRows); err != nil {
 		return err
+	}
+	if len(q.Histograms) >= maxPartHistograms {
+		return errTooManyHistograms
 	}
 	// The generated code allocates 20 times a message's size for its spans.
 	if len(message) > q.maxHistogramBytes {

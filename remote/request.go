@@ -244,6 +244,8 @@ func (q *request) parse() error {
 			other.messageName(), q.version.messageName(), protobufType, other.messageName())
 	case errors.Is(err, errNoBudget):
 		return err
+	case errors.Is(err, errTooManyHistograms):
+		return quorate.Errorf(quorate.TooLarge, "a series and those before it have more than %d histograms; send them in smaller requests", maxPartHistograms)
 	case errors.Is(err, errTooManyRows):
 		return quorate.Errorf(quorate.TooLarge, "a series or the symbol table has more than %d entries; send them in smaller requests", q.maxRows)
 	default:
