@@ -110,21 +110,26 @@ func (p *process) hasExited() bool {
 // residentBytes is the process' RSS.
 func (p *process) residentBytes(t *testing.T) int64 {
 	t.Helper()
-	status, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid), "status"))
+	resident, err := p.statusBytes("VmRSS")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return resident
+}
+
+// statusBytes returns a size of /proc/PID/status. A process that has ended has none.
+func (p *process) statusBytes(name string) (int64, error) {
+	status, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid), "status"))
+	if err != nil {
+		return 0, err
+	}
 	for line := range strings.Lines(string(status)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, name+":"); ok {
 			kib, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return kib << 10
+			return kib << 10, err
 		}
 	}
-	t.Fatalf("%s has no VmRSS", p.name)
-	return 0
+	return 0, fmt.Errorf("%s has no %s", p.name, name)
 }
 
 func (p *process) log(t *testing.T) []byte {

@@ -114,18 +114,14 @@ func TestProtocol48EveryRouteConfinesOrRejectsAToken(t *testing.T) {
 	s := startTeams(t)
 	s.addForeignActivity(t)
 	table := s.reloader.gateway.routes
-	operation := http.NewServeMux()
-	table.operation.Register(operation)
-	below := slices.Concat(patternsOf(t, operation), s.queryPatterns(t))
-	public := slices.Concat(below, patternsOf(t, table.publicHandler(s.handlers.Load().writes)),
-		patternsOf(t, ruler.ConfigHandler(nil, tenancyOf(&s.settings), nil, ruler.Permit{}, nil, false)))
+	public := s.publicPatterns(t)
 	unused := knownRoutes()
 	for _, pattern := range public {
 		method, path, name := splitPattern(pattern)
 		unused = slices.DeleteFunc(unused, func(known string) bool { return known == name })
 		t.Run(pattern, func(t *testing.T) { s.checkRoute(t, method, path, name) })
 	}
-	below = slices.DeleteFunc(below, func(pattern string) bool { return !strings.Contains(pattern, "/admin/") })
+	below := slices.DeleteFunc(s.mountedPatterns(t), func(pattern string) bool { return !strings.Contains(pattern, "/admin/") })
 	for _, pattern := range append(below, patternsOf(t, table.adminHandler())...) {
 		method, path, name := splitPattern(pattern)
 		unused = slices.DeleteFunc(unused, func(known string) bool { return known == name })
@@ -135,6 +131,21 @@ func TestProtocol48EveryRouteConfinesOrRejectsAToken(t *testing.T) {
 		assert.NotContains(t, text, mark, pattern)
 	}
 	assert.Empty(t, unused, "these routes were not found")
+}
+
+// publicPatterns returns all routes of the listener for clients.
+func (s *teams) publicPatterns(t *testing.T) []string {
+	t.Helper()
+	return slices.Concat(s.mountedPatterns(t), patternsOf(t, s.reloader.gateway.routes.publicHandler(s.handlers.Load().writes)),
+		patternsOf(t, ruler.ConfigHandler(nil, tenancyOf(&s.settings), nil, ruler.Permit{}, nil, false)))
+}
+
+// mountedPatterns returns the routes of packages admin and promql, which the listeners pass on by prefixes.
+func (s *teams) mountedPatterns(t *testing.T) []string {
+	t.Helper()
+	operation := http.NewServeMux()
+	s.reloader.gateway.routes.operation.Register(operation)
+	return slices.Concat(patternsOf(t, operation), s.queryPatterns(t))
 }
 
 func knownRoutes() []string {
