@@ -32,36 +32,37 @@ type latency struct {
 	stolen time.Duration
 }
 
-// slowdown compares the latencies through a sound node while another is impaired, and while it is dead.
+// slowdown compares the latencies through a sound node during a fault with their baseline. For an impaired
+// node, that is the time in which it is dead.
 type slowdown struct {
-	fault, through string
-	impaired, dead latency
+	fault, through   string
+	during, baseline latency
 }
 
 func (s slowdown) check() error {
-	if s.impaired.write > maxSlowdown*s.dead.write {
-		return s.tooSlow("writes", s.impaired.write, s.dead.write)
+	if s.during.write > maxSlowdown*s.baseline.write {
+		return s.tooSlow("writes", s.during.write, s.baseline.write)
 	}
-	if s.impaired.query > maxSlowdown*s.dead.query {
-		return s.tooSlow("queries", s.impaired.query, s.dead.query)
+	if s.during.query > maxSlowdown*s.baseline.query {
+		return s.tooSlow("queries", s.during.query, s.baseline.query)
 	}
 	return nil
 }
 
-func (s slowdown) tooSlow(requests string, impaired, dead time.Duration) error {
-	return fmt.Errorf("%s through %s take %v, and %v once the impaired node is dead (meanwhile, a hypervisor took %v and %v of processor time)",
-		requests, s.through, impaired, dead, s.impaired.stolen, s.dead.stolen)
+func (s slowdown) tooSlow(requests string, during, baseline time.Duration) error {
+	return fmt.Errorf("%s through %s take %v, and %v as the baseline (meanwhile, a hypervisor took %v and %v of processor time)",
+		requests, s.through, during, baseline, s.during.stolen, s.baseline.stolen)
 }
 
 func formatSlowdowns(list []slowdown) string {
 	var text strings.Builder
-	text.WriteString("| fault | through | writes: impaired | dead | queries: impaired | dead | stolen: impaired | dead |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
+	text.WriteString("| fault | through | writes | baseline | queries | baseline | stolen | baseline |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, s := range list {
 		fmt.Fprintf(&text, "| %s | %s |", s.fault, s.through)
-		for _, d := range []time.Duration{s.impaired.write, s.dead.write, s.impaired.query, s.dead.query} {
+		for _, d := range []time.Duration{s.during.write, s.baseline.write, s.during.query, s.baseline.query} {
 			fmt.Fprintf(&text, " %.1f ms |", 1000*d.Seconds())
 		}
-		fmt.Fprintf(&text, " %.1f s | %.1f s |\n", s.impaired.stolen.Seconds(), s.dead.stolen.Seconds())
+		fmt.Fprintf(&text, " %.1f s | %.1f s |\n", s.during.stolen.Seconds(), s.baseline.stolen.Seconds())
 	}
 	return text.String()
 }
@@ -133,15 +134,20 @@ func (r *trial) checkRelieved(victim, asked *server) error {
 	return nil
 }
 
-// measureLatencies probes some nodes in turn, and returns the latency through each. No probe may
-// fail. The pauses are random, so that the probes do not fall into step with a periodic fault.
 func measureLatencies(ctx context.Context, nodes []*server) ([]latency, error) {
+	began := time.Now()
+	return measureLatenciesWhile(ctx, nodes, func() bool { return time.Since(began) < measuredFor })
+}
+
+// measureLatenciesWhile probes some nodes in turn, and returns the latency through each. No probe may
+// fail. The pauses are random, so that the probes do not fall into step with a periodic fault.
+func measureLatenciesWhile(ctx context.Context, nodes []*server, going func() bool) ([]latency, error) {
 	writes, queries := make([][]time.Duration, len(nodes)), make([][]time.Duration, len(nodes))
 	stolenBefore, err := stolenTime()
 	if err != nil {
 		return nil, err
 	}
-	for began := time.Now(); time.Since(began) < measuredFor; {
+	for going() {
 		for i, s := range nodes {
 			p := probeClient{s.name(), s.url(""), s.name()}
 			body, err := p.newSamples()

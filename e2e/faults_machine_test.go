@@ -40,7 +40,7 @@ func allFaults() []fault {
 		{wrongClock, "ahead, with a restart", func(r *trial) { r.skewClock(+1, true) }},
 		{wrongClock, "behind, with a restart", func(r *trial) { r.skewClock(-1, true) }},
 	}, slices.Concat(
-		impairmentFaults(), herdFaults(), linkFaults(), operatorFaults(), disasters(),
+		impairmentFaults(), herdFaults(), hostileFaults(), linkFaults(), operatorFaults(), disasters(),
 		dayFaults(), deletionFaults(), archiveFaults(), objectFaults(), growthFaults(),
 	)...)
 }

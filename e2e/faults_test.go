@@ -222,7 +222,11 @@ func (r *trial) equip(s *server) {
 // setZone writes the settings of a node that does not run.
 func (r *trial) setZone(s *server, zone string) {
 	r.zones[s] = zone
-	r.must(os.WriteFile(filepath.Join(s.dir, "quorate.yml"), []byte(faultSettings+"cluster: {zone: "+zone+"}\n"), 0o600))
+	r.must(os.WriteFile(filepath.Join(s.dir, "quorate.yml"), []byte(r.settingsOf(s)), 0o600))
+}
+
+func (r *trial) settingsOf(s *server) string {
+	return faultSettings + "cluster: {zone: " + r.zones[s] + "}\n"
 }
 
 func (r *trial) dataDir(s *server) string { return filepath.Join(r.disks[s].dir, "data") }
