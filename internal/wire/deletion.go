@@ -114,6 +114,7 @@ func ReadDeletion(b []byte) (EncodedDeletion, error) {
 		return EncodedDeletion{}, fmt.Errorf("deletion of %d bytes: %w", len(b), ErrCorrupt)
 	}
 	r := newReader(b)
+	r.Shortest = true // the metadata compare deletions by their bytes
 	e := EncodedDeletion{Tenant: quorate.TenantID(r.Uvarint()), MinTime: r.Varint(), MaxTime: r.Varint()}
 	e.matchers = unique.Make(string(r.B))
 	n := r.Uvarint()

@@ -47,20 +47,11 @@ func checkDeletion(body []byte) (quorate.TenantID, *Refusal) {
 	if len(body) > wire.MaxDeletionBytes {
 		return 0, Refuse(ReasonLimit, "a deletion of %d bytes is over the limit of %d", len(body), wire.MaxDeletionBytes)
 	}
-	r := cursor.Cursor{B: body, Shortest: true}
-	tenant, mint, maxt, n := quorate.TenantID(r.Uvarint()), r.Varint(), r.Varint(), r.Uvarint()
-	if mint > maxt || n == 0 || n > wire.MaxDeletionMatchers {
-		r.Fail()
-	}
-	for ; n > 0 && !r.Bad; n-- {
-		r.U8()
-		r.Bytes()
-		r.Bytes()
-	}
-	if r.Finish(ErrCorrupt, "deletion") != nil {
+	d, err := wire.ReadDeletion(body)
+	if err != nil {
 		return 0, Refuse(ReasonInvalid, "%d bytes are not a deletion", len(body))
 	}
-	return tenant, nil
+	return d.Tenant, nil
 }
 
 // names reports whether the deletion applies to a set.

@@ -23,6 +23,23 @@ func TestNeitherApplyNorTheMapCompilesADeletion(t *testing.T) {
 	require.Equal(t, wire.NumberedDeletion{ID: 4, Deletion: d.Encoded()}, record.Decode())
 }
 
+func TestADeletionHasOneEncoding(t *testing.T) {
+	d := metatest.Deletion(3, "up", metatest.Hours(5, 6))
+	body := d.Append(nil)
+	tenant, refused := clusterstate.CheckDeletion(body)
+	require.Nil(t, refused)
+	require.Equal(t, d.Tenant, tenant)
+	for name, other := range map[string][]byte{
+		"a padded number": append([]byte{0x83, 0}, body[1:]...),
+		"a missing byte":  body[:len(body)-1],
+		"a further byte":  append(d.Append(nil), 0),
+	} {
+		_, refused := clusterstate.CheckDeletion(other)
+		require.NotNil(t, refused, name)
+		require.Equal(t, clusterstate.ReasonInvalid, refused.Reason, name)
+	}
+}
+
 func TestOneTenantCannotTakeAllRoomForDeletions(t *testing.T) {
 	const size = 60 << 10
 	for format, want := range map[quorate.Format][]int{18: {34, 0}, 19: {17, 8}} {
