@@ -83,6 +83,39 @@ func TestProtocol38TheSmallestNodeEndsNewSeriesAndKnownOnesGoOn(t *testing.T) {
 	}
 }
 
+// An erasure cuts and seals a bucket before all series of other tenants have reached the next one.
+func TestProtocol38KnownSeriesGoOnAfterAnEarlySeal(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.URL, settings.MemoryBytes = "", 80*config.MiB
+	n := s.start(settings)[0]
+	send := func(group int) (int, string) {
+		return testserver.Ask(t, "an import", func() (int, string) {
+			body := strings.NewReader(urls(group, s.clock.Now()))
+			return n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", body, "X-Scope-OrgID", "other")
+		})
+	}
+	status, text := send(0)
+	require.Equal(t, http.StatusNoContent, status, text)
+	for range 2 { // the second bucket has no sample of the series
+		write(t, n, "acme", s.clock.Now(), erasedJob)
+		deleteJob(t, n, "acme", erasedJob)
+		erase(t, n, "acme")
+	}
+	for group := 1; status == http.StatusNoContent && group < 100; group++ {
+		status, text = send(group)
+	}
+	require.Equal(t, http.StatusBadRequest, status, text)
+	require.Contains(t, text, "has no memory for new series")
+
+	status, text = send(0)
+	require.Equal(t, http.StatusNoContent, status, text)
+	status, text = send(100)
+	require.Equal(t, http.StatusBadRequest, status, text)
+}
+
 func TestProtocol38AnOldDayThatExceedsTheMemoryIsImportedInSeveralSeals(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())

@@ -22,7 +22,7 @@ type Cluster interface {
 	// Set returns the nodes and the age of a set. There are no nodes if the set is not open.
 	Set(id quorate.ReplicaSetID) ([]quorate.NodeID, footprint.Age)
 	// NotBefore returns the positions of the series that the bucket before a set's does not
-	// have. These are all positions if that bucket is sealed, or the set's time is over.
+	// have. These are all positions if that bucket is sealed and past its late window, or the set's time is over.
 	NotBefore(ctx context.Context, set quorate.ReplicaSetID, tenant quorate.TenantID, series [][]byte) ([]int, error)
 	// Largest describes the tenant with the most series on a node.
 	Largest(node quorate.NodeID) string
