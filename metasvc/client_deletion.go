@@ -51,3 +51,16 @@ func (c *Client) RemovedDeletions() (removed, version uint64) {
 	c.machine.Read(func(s *clusterstate.State) { removed, version = s.Last.Deletion-uint64(len(s.Deletions)), s.Index })
 	return removed, version
 }
+
+// NoteDeletedFrom adds a tenant to DeletedFrom of a set's bucket. It needs format 19. The error is of kind
+// NotFound for an unknown set, and otherwise Unavailable.
+func (c *Client) NoteDeletedFrom(ctx context.Context, tenant quorate.TenantID, id quorate.ReplicaSetID) error {
+	m := c.Map()
+	if set := m.Set(id); set != nil {
+		if b := m.BucketOf(set); b != nil && m.MayHaveDeletedFrom(b, tenant) {
+			return nil
+		}
+	}
+	noted, err := replication.Propose[clusterstate.DeleteResult](ctx, c.cfg.Leader, c.format(), clusterstate.NoteDeletedFrom{Tenant: tenant, Set: id})
+	return c.awaitProposal(ctx, noted.Index, err)
+}

@@ -24,8 +24,9 @@ import (
 
 // These label values repeat nothing, so the compression of log entries leaves them as they are.
 const (
-	erasedJob = "Zq7xW2vK9mT4pL6sD8fH3jN5bR1cY0gU"
-	keptJob   = "e4Ao7iMu2XkE9wQz5ShV1tIy8nBd6PlC"
+	erasedJob   = "Zq7xW2vK9mT4pL6sD8fH3jN5bR1cY0gU"
+	keptJob     = "e4Ao7iMu2XkE9wQz5ShV1tIy8nBd6PlC"
+	mistakenJob = "h8Jr3Nf6Wc1Yp5Gs9Lb2Vd7Tm4Qx0KzF"
 )
 
 // filesWith returns the files of the nodes that have a part of a text, also in a compressed page.
@@ -237,6 +238,42 @@ func TestProtocol50AnErasureFailsWhileANodeIsAway(t *testing.T) {
 	nodes[2] = s.start(settings[2])[0]
 	erase(t, n, "acme")
 	require.Empty(t, filesWith(t, erasedJob, nodes...))
+}
+
+// Without an archive, the trash is the only way back from a wrong deletion.
+func TestProtocol50AnErasureEmptiesTheTrashOnlyWhereItsTenantHasDeleted(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	s := newSite(t, 1)
+	settings := s.settings(1)[0]
+	settings.Archive.URL = ""
+	n := s.start(settings)[0]
+	logged, merged, foreign := s.clock.Now().Add(-2*day), s.clock.Now().Add(-3*day), s.clock.Now().Add(-4*day)
+	writePadded(t, n, merged)
+	n.client().Seal(t, merged, nil)
+	writePadded(t, n, logged)
+	write(t, n, "acme", foreign, "a")
+	write(t, n, "other", foreign, mistakenJob)
+	write(t, n, "idle", foreign, "a")
+	n.client().Seal(t, foreign, nil)
+	deleteJob(t, n, "acme", erasedJob)
+	deleteJob(t, n, "other", mistakenJob)
+	n.client().Seal(t, logged, nil)
+	for _, name := range []string{"acme", "other"} { // as erasures that fail halfway
+		tenant, _, err := n.meta.Client.Tenant(t.Context(), name)
+		require.NoError(t, err)
+		require.NoError(t, n.data.deleter.CleanTombstones(t.Context(), tenant.ID))
+	}
+	require.NoError(t, n.Close())
+	n = s.start(settings)[0]
+
+	erase(t, n, "idle")
+	requireFilesIn(t, n, erasedJob, "/trash/")
+	erase(t, n, "acme")
+	require.Empty(t, filesWith(t, erasedJob, n))
+	requireFilesIn(t, n, mistakenJob, "/trash/")
+	erase(t, n, "other")
+	require.Empty(t, filesWith(t, mistakenJob, n))
 }
 
 func TestProtocol50TheLastCopyInTheTrashIsNamedAndKept(t *testing.T) {

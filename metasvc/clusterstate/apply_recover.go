@@ -183,6 +183,7 @@ func (s *State) unseal(set *ReplicaSet, c Refound) (overlay *ReplicaSet, promote
 	bucket := *s.Buckets[set.Bucket]
 	bucket.SetIDs, bucket.OverlayIDs = slices.Clone(bucket.SetIDs), slices.Clone(bucket.OverlayIDs)
 	defer s.putBucket(&bucket)
+	s.noteDeletionsOf(set.ID, &bucket)
 	s.forgetDeletions(set.ID)
 	if over := s.Sets[bucket.OverlayIDs[set.Shard]]; over != nil {
 		bucket.OverlayIDs[set.Shard] = 0

@@ -326,6 +326,7 @@ func (s *State) seal(set *ReplicaSet, record *SealRecord) *ReplicaSet {
 	bucket.SetIDs[set.Shard] = set.ID
 	bucket.OverlayIDs = slices.Clone(bucket.OverlayIDs)
 	bucket.OverlayIDs[set.Shard] = 0
+	s.noteDeletionsOf(set.Base, &bucket)
 	s.putBucket(&bucket)
 	base := *s.Sets[set.Base]
 	base.Pending = true

@@ -89,6 +89,7 @@ const (
 	typeNoteFileSettings   CommandType = 80
 	typeBeginInstances     CommandType = 81
 	typeNoteDeletion       CommandType = 82
+	typeNoteDeletedFrom    CommandType = 83
 )
 
 // Command is one change of the metadata, as a proposer writes it to the log. It

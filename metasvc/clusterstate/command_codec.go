@@ -98,6 +98,7 @@ var commandForms = [...]commandForm{
 	typeNoteFileSettings:   {"note_file_settings", structcodec.For[NoteFileSettings]()},
 	typeBeginInstances:     {"begin_instances", structcodec.For[BeginInstances]()},
 	typeNoteDeletion:       {"note_deletion", structcodec.For[NoteDeletion]()},
+	typeNoteDeletedFrom:    {"note_deleted_from", structcodec.For[NoteDeletedFrom]()},
 }
 
 // form returns the form of a type, and false if this binary does not know the type.

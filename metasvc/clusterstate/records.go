@@ -304,6 +304,9 @@ type BucketRecord struct {
 	// ClosedIn is the metadata group's term in which CloseBucket began to replace the bucket's sets,
 	// or 0 if no replacement is under way.
 	ClosedIn uint64 `since:"13"`
+	// DeletedFrom are the tenants that have deleted series in the bucket, in rising order. A deletion on a
+	// sealed set counts once its record is gone. Only their erasures empty the bucket's trash (PROTOCOL 50).
+	DeletedFrom []quorate.TenantID `since:"22"`
 }
 
 // RecordKind identifies a table of the state.

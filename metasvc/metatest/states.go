@@ -102,7 +102,7 @@ func EveryCommand() []clusterstate.Command { //nolint:funlen // a list
 		clusterstate.BeginGraces{Term: 1, Now: 2}, clusterstate.EndPolicyGrace{Policy: 1, Retention: time.Hour}, clusterstate.ConfirmRetention{Tenant: 1},
 		clusterstate.NoteFileSettings{Changes: []clusterstate.FileSettings{{Tenant: 1, Settings: []clusterstate.FileSetting{{Left: true}}}}, Term: 2, Now: 3},
 		clusterstate.BeginInstances{Now: 2},
-		clusterstate.NoteDeletion{Tenant: 1},
+		clusterstate.NoteDeletion{Tenant: 1}, clusterstate.NoteDeletedFrom{Tenant: 1, Set: 2},
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/datadir/trash"
 )
 
-// removeOldFiles has all nodes delete the files that the sealed sets of a tenant's buckets have replaced.
+// removeOldFiles has all nodes delete the files that sealed sets have replaced, in the buckets where a tenant
+// has deleted series. The trash of other buckets may be the only way back from another tenant's mistake.
 // It returns the nodes whose trash has other files, which may be the last copies of their samples.
 func (e *Eraser) removeOldFiles(ctx context.Context, tenant quorate.TenantID) ([]Copy, error) {
 	buckets, err := e.bucketsOf(ctx, tenant)
@@ -20,6 +21,9 @@ func (e *Eraser) removeOldFiles(ctx context.Context, tenant quorate.TenantID) ([
 	}
 	round := removal{shards: make(map[trash.Shard]bool)}
 	for _, b := range buckets {
+		if !e.cfg.Client.Map().MayHaveDeletedFrom(b, tenant) {
+			continue
+		}
 		for shard := range b.Sets {
 			round.shards[trash.Shard{Bucket: b.ID, Number: shard}] = true
 		}

@@ -29,6 +29,11 @@ func (r *Replica) Delete(ctx context.Context, deletion []byte) (*tsdbshard.Delet
 	if err != nil {
 		return nil, err
 	}
+	if len(commands) > 0 {
+		if err := r.noteDeletion(ctx, deletion); err != nil {
+			return nil, err
+		}
+	}
 	all := &tsdbshard.DeleteResult{}
 	for _, command := range commands {
 		result, err := propose[*tsdbshard.DeleteResult](ctx, r, term, wire.KindDeleteSeries, command)
@@ -41,6 +46,18 @@ func (r *Replica) Delete(ctx context.Context, deletion []byte) (*tsdbshard.Delet
 		all.Series += result.Series
 	}
 	return all, nil
+}
+
+// noteDeletion tells the metadata whose series the set deletes. An erasure needs that after the log is gone.
+func (r *Replica) noteDeletion(ctx context.Context, deletion []byte) error {
+	d, err := wire.ReadDeletion(deletion)
+	if err != nil {
+		return fmt.Errorf("set %v: %w", r.set, err)
+	}
+	if err := r.meta.NoteDeletedFrom(ctx, d.Tenant, r.set); err != nil {
+		return retry.Mark(quorate.Errorf(quorate.Unavailable, "note the deletion in set %v: %w", r.set, err))
+	}
+	return nil
 }
 
 // deleteCommands matches a deletion in a view that has every series with an acknowledged write.

@@ -24,6 +24,8 @@ type Meta interface {
 	MapCurrent() bool
 	// ConfirmBounds asks the metadata leader for a set's bounds version.
 	ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (quorate.BoundsVersion, error)
+	// NoteDeletedFrom records that a tenant deletes series of a set (PROTOCOL 50).
+	NoteDeletedFrom(ctx context.Context, tenant quorate.TenantID, set quorate.ReplicaSetID) error
 }
 
 // Replica is the replica of one ReplicaSet on this node. An open replica is a Raft
