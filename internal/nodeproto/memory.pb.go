@@ -220,7 +220,7 @@ func (x *SetMemory) GetEndedSeries() uint64 {
 	return 0
 }
 
-// UnknownRequest asks any open replica of a set which series it does not have.
+// UnknownRequest asks any replica of a set which series it does not have.
 type UnknownRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Set    uint64                 `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
