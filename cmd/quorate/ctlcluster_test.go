@@ -193,7 +193,7 @@ func TestEveryCtlCommandWorksOnAnyNode(t *testing.T) {
 		"retention confirm --all-tenants", "leftovers list", "leftovers keep", "leftovers remove --yes",
 		"tokens create reader --scopes=read --tenant=globex", "tokens list", "tokens revoke reader",
 		"forwarders set mirror DIR/mirror.yml --tenant=globex", "forwarders list", "forwarders remove mirror --tenant=globex",
-		"tenants delete globex --yes", "tenants recover globex",
+		"tenants clean-tombstones globex", "tenants delete globex --yes", "tenants recover globex",
 		"archive check", "archive take-back", "archive take-back --yes", "archive give-up --yes",
 		"archive status", "backups create first --keep=1d", "backups list", "backups remove first --yes", "archive reset --yes", "policies reopen",
 		"buckets list", "buckets describe BUCKET", "buckets seal PAST", "buckets cut",
