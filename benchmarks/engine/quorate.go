@@ -59,7 +59,7 @@ func definedBytes(ctx context.Context, dir string, w *workload) (int64, error) {
 		}
 		s.index++
 		entry := quorate.LogEntry{Index: s.index, Data: s.encoder.Append(nil, wire.KindWrite, b.Append(nil))}
-		if _, err := s.shard.ApplyBatch([]quorate.LogEntry{entry}); err != nil { //nolint:contextcheck // applying takes none
+		if _, err := s.shard.ApplyBatch([]quorate.LogEntry{entry}); err != nil {
 			return 0, err
 		}
 	}
@@ -109,7 +109,7 @@ func (s *shard) prepare(w *workload) {
 
 func (s *shard) apply(context.Context, *workload) error {
 	for i := range s.entries {
-		results, err := s.shard.ApplyBatch(s.entries[i : i+1]) //nolint:contextcheck // applying takes none
+		results, err := s.shard.ApplyBatch(s.entries[i : i+1])
 		if err != nil {
 			return err
 		}
@@ -139,7 +139,7 @@ func (s *shard) seal(ctx context.Context) error {
 	s.index++
 	var command wire.Seal
 	entry := quorate.LogEntry{Index: s.index, Data: s.encoder.Append(nil, wire.KindSeal, command.Append(nil))}
-	if _, err := s.shard.ApplyBatch([]quorate.LogEntry{entry}); err != nil { //nolint:contextcheck // applying takes none
+	if _, err := s.shard.ApplyBatch([]quorate.LogEntry{entry}); err != nil {
 		return err
 	}
 	v, err := s.shard.View()

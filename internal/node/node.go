@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/internal/ops/usage"
 	"github.com/quorate/quorate/internal/ops/vitals"
 	"github.com/quorate/quorate/internal/query/workers"
+	"github.com/quorate/quorate/internal/tenant/fairqueue"
 	"github.com/quorate/quorate/internal/tenant/hatracker"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/tenant/serieslimit"
@@ -361,7 +362,7 @@ func (n *Node) bind(ctx context.Context) (err error) {
 func (n *Node) serve() error {
 	routes := &routeTable{
 		settings: &n.settings, live: n.live, options: n.options, name: n.member.identity.Node.Name, cluster: n.member.cluster(),
-		status: n.status, listeners: n.listeners, vitals: n.vitals, forms: newForms(memoryPlan(&n.settings).Forms),
+		status: n.status, listeners: n.listeners, vitals: n.vitals, forms: newForms(memoryPlan(&n.settings).Forms), requests: new(fairqueue.Usage),
 		handlers: n.handlers, operation: n.operation, rules: n.rules, limits: n.limits, reload: n.reloader.serveReload,
 		followers: newFollowers(n.data.Reader, n.meta.Client, n.limits, n.listeners.access, n.use, n.handlers, &n.settings, n.logger),
 	}

@@ -58,7 +58,7 @@ type routeTable struct {
 	listeners *listeners
 	vitals    *vitals.Recorder
 	forms     forms
-	requests  fairqueue.Usage // in progress on the listener for clients
+	requests  *fairqueue.Usage // in progress on the listener for clients
 
 	handlers  *liveHandlers
 	operation *admin.API
@@ -230,7 +230,7 @@ func refuseWrite(w http.ResponseWriter, _ *http.Request, err error) {
 // publicHandler serves the endpoints for clients to those who may use them.
 func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 	mux := http.NewServeMux()
-	shares := requestShares{room: t.listeners.public.Room, usage: &t.requests}
+	shares := requestShares{room: t.listeners.public.Room, usage: t.requests}
 	for _, r := range t.publicRoutes(writes) {
 		if r.refuse == nil {
 			r.refuse = func(w http.ResponseWriter, _ *http.Request, err error) { httperror.Refuse(w, err) }

@@ -80,7 +80,7 @@ func (s *sealer) replayToSeal(ctx context.Context, set *metasvc.ReplicaSet, r *r
 	if err := shard.Open(ctx, remains.Payload, remains.Index); err != nil {
 		return nil, err
 	}
-	_, err = remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, gap bool) error { //nolint:contextcheck // Apply takes no context
+	_, err = remains.ReadLog(ctx, remains.Index, func(e quorate.LogEntry, gap bool) error {
 		if gap || e.Index > set.Sealed.Index {
 			return nil
 		}

@@ -174,7 +174,7 @@ func (rf *refounder) resume(ctx context.Context, set *metasvc.ReplicaSet, start 
 		return err
 	}
 	defer func() { err = errors.Join(err, rescue.Close()) }()
-	if err := folder.Replay(ctx, tail, func(e quorate.LogEntry) error { return rescue.Apply(e, false) }, nil); err != nil { //nolint:contextcheck // Apply takes no context
+	if err := folder.Replay(ctx, tail, func(e quorate.LogEntry) error { return rescue.Apply(e, false) }, nil); err != nil {
 		return err
 	}
 	beginAfter(start, tail.Through, tail.Last.Term)

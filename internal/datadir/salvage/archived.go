@@ -83,7 +83,7 @@ func (a *Archived) openTail(ctx context.Context, tail *archive.Tail, lost func(e
 		return nil, errors.Join(err, shard.Close())
 	}
 	gap := false
-	err = a.folder.Replay(ctx, tail, func(e quorate.LogEntry) error { //nolint:contextcheck // Apply takes no context
+	err = a.folder.Replay(ctx, tail, func(e quorate.LogEntry) error {
 		shard.Apply(e, gap)
 		gap = false
 		return nil

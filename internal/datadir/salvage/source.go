@@ -141,7 +141,7 @@ func (r Replica) replay(ctx context.Context, shard *tsdbshard.Salvage, lost func
 	if index, err = shard.Load(ctx, remains.Payload, remains.Index); err != nil {
 		return 0, err
 	}
-	end, err := remains.ReadLog(ctx, index, func(e quorate.LogEntry, gap bool) error { //nolint:contextcheck // Apply takes no context
+	end, err := remains.ReadLog(ctx, index, func(e quorate.LogEntry, gap bool) error {
 		index = e.Index
 		shard.Apply(e, gap)
 		return nil
