@@ -89,8 +89,8 @@ func (c *csvRows) timeFormat(name string) appendCell {
 // exampleColumns is a parameter format of /export/csv.
 const exampleColumns = "__name__,job,__value__,__timestamp__:unix_ms"
 
-// maxFormatBytes bounds a row, together with the rule that no label has two columns.
-const maxFormatBytes = 16 << 10
+// maxFormatBytes and maxLabelColumns, the columns of one label, bound a row.
+const maxFormatBytes, maxLabelColumns = 16 << 10, 4
 
 // csvRowsOf returns the shape of /export/csv.
 func csvRowsOf(r *http.Request) (exportShape, error) {
@@ -101,8 +101,9 @@ func csvRowsOf(r *http.Request) (exportShape, error) {
 	if len(format) > maxFormatBytes {
 		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: it has %d bytes, and may have %d", "format", len(format), maxFormatBytes)
 	}
-	rows := new(csvRows)
+	rows, named := new(csvRows), make(map[string]int)
 	for name := range strings.SplitSeq(format, ",") {
+		named[name]++
 		c := csvColumn{name: name}
 		of, layout, given := strings.Cut(name, ":")
 		switch {
@@ -119,8 +120,8 @@ func csvRowsOf(r *http.Request) (exportShape, error) {
 			}
 		case isNoLabel(name):
 			return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q is no label, __value__ or __timestamp__; name the columns in their order, as in %s", "format", name, exampleColumns)
-		case slices.ContainsFunc(rows.columns, func(c csvColumn) bool { return c.name == name }):
-			return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: it names the label %q twice", "format", name)
+		case named[name] > maxLabelColumns:
+			return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: it names the label %q more than %d times", "format", name, maxLabelColumns)
 		}
 		rows.columns = append(rows.columns, c)
 		rows.width += sampletext.FieldBytes + 2*len(layout)
@@ -154,7 +155,7 @@ func (c *csvRows) head() (names []byte) {
 
 func (c *csvRows) rowsAtOnce(series labels.Labels) int {
 	const textBytes = 1 << 20
-	return 1 + textBytes/(c.width+2*int(series.ByteSize())) // quotes are doubled
+	return 1 + textBytes/(c.width+2*maxLabelColumns*int(series.ByteSize())) // quotes are doubled
 }
 
 func (c *csvRows) append(to []byte, of *sampletext.Run) []byte {
