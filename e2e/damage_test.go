@@ -23,7 +23,12 @@ import (
 // and all replicas are equal in the end.
 func TestRottenBitsAreMendedFromTheOtherNodes(t *testing.T) {
 	t.Parallel()
-	settings := killSettings + "storage: {scrub_bytes_per_second: 64MiB, scrub_every: 1s}\n"
+	// Only the test flushes, and a log has one segment. So the log's last entry is needed at the next start.
+	const settings = `
+multi_tenancy: {enabled: true}
+storage: {scrub_bytes_per_second: 64MiB, scrub_every: 1s}
+log: {level: warn}
+`
 	c := startCluster(t, 3, settings)
 	past := midnight().Add(-36 * time.Hour)
 	old := newLoadOn(c.writeURLs(), 2, past, "pear", "plum").retrying()
