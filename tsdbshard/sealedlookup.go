@@ -22,7 +22,7 @@ func (s *Sealed) Unknown(ctx context.Context, tenant quorate.TenantID, definitio
 	if err != nil {
 		return nil, s.named(err)
 	}
-	defer index.Close()
+	defer index.Close() //nolint:errcheck // it has only been read
 	search := seriesSearch{index: index, count: storage.SeriesRef(t.NumSeries())}
 	for i, canonical := range definitions {
 		if err := ctx.Err(); err != nil {
