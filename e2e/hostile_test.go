@@ -26,14 +26,12 @@ const (
 	stuckClients = 2 * atOnce
 )
 
-// manner is how a client treats the server.
+// manner is how a client treats the server. The zero value sends the whole request, and reads the whole answer.
 type manner int
 
 const (
-	// readsAll sends the whole request, and reads the whole answer.
-	readsAll manner = iota
 	// readsTheStart hangs up after the start of the answer, which may be endless.
-	readsTheStart
+	readsTheStart manner = iota + 1
 	neverReads
 	// neverFinishes sends all of its body except the last byte.
 	neverFinishes

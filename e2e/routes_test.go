@@ -179,14 +179,13 @@ func (p *process) checkPeak(t *testing.T) error {
 
 // serveNeighbour asks as the neighbour at least once, and again for as long as sending lasts.
 func (w walk) serveNeighbour(ctx, sending context.Context) error {
-	for {
+	for again := true; again; again = sending.Err() == nil {
 		if err := w.askAsNeighbour(ctx); err != nil {
 			return err
 		}
-		if pause(sending, 200*time.Millisecond); sending.Err() != nil {
-			return nil
-		}
+		pause(sending, 200*time.Millisecond)
 	}
+	return nil
 }
 
 // askAsNeighbour writes, and reads what it has written. It never retries.
