@@ -1,16 +1,13 @@
 package main
 
 import (
-	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync"
-	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/quorate/quorate/internal/base/memory"
-	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/config"
 )
 
@@ -44,27 +41,15 @@ func smallerLimit(container, machine memlimit.Provider) memlimit.Provider {
 	}
 }
 
-// paceCollector keeps GOGC at memory.GCPercent, until ctx ends or stop is called.
-func paceCollector(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		tick := waiting.NewTicker(2 * time.Second)
-		defer tick.Stop()
-		for current := 0; ; {
-			metrics.Read(live)
-			if percent := memory.GCPercent(live[0].Value.Uint64()); percent != current {
-				current = percent
-				debug.SetGCPercent(percent)
-			}
-			if waiting.On(ctx, tick.C) != nil {
-				return
-			}
-		}
-	})
-	return func() {
-		cancel()
-		running.Wait()
+// paceCollector sets GOGC to memory.GCPercent now, and again after each collection for the rest of the process.
+func paceCollector() {
+	figures := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gogc:percent"}}
+	metrics.Read(figures)
+	live, current := figures[0].Value.Uint64(), int(figures[1].Value.Uint64())
+	percent := memory.GCPercent(live, memory.RuntimeLimit())
+	if off := max(percent-current, current-percent); off > current/20 { // a change stops the world
+		debug.SetGCPercent(percent)
 	}
+	garbage := new(*byte) // an object without pointers may share its memory with a live one
+	runtime.AddCleanup(garbage, func(struct{}) { paceCollector() }, struct{}{})
 }

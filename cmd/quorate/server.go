@@ -26,7 +26,7 @@ func serve(ctx context.Context, settings *config.Live, hangups <-chan os.Signal,
 	processors := runtime.GOMAXPROCS(0)
 	raiseGOMAXPROCS(os.Getenv("GOMAXPROCS"))
 	if os.Getenv("GOGC") == "" {
-		defer paceCollector(ctx)()
+		paceCollector()
 	}
 	if memory.RuntimeLimit() == 0 {
 		logger.Warn("memory limit not set: the memory of this machine is unknown")

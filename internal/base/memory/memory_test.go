@@ -148,9 +148,17 @@ func TestTheManualHasThePlan(t *testing.T) {
 }
 
 func TestALargeHeapGrowsByASmallerPart(t *testing.T) {
-	for live, want := range map[uint64]int{0: 50, 512 << 20: 50, 1 << 30: 25, 2 << 30: 20, 1 << 40: 20} {
-		require.Equal(t, want, memory.GCPercent(live), "%d bytes", live)
+	for live, want := range map[uint64]int{128 << 20: 50, 512 << 20: 50, 1 << 30: 25, 2 << 30: 20, 1 << 40: 20} {
+		require.Equal(t, want, memory.GCPercent(live, 0), "%d bytes", live)
 	}
+}
+
+func TestASmallHeapHasRoomForGarbageIfTheLimitAllows(t *testing.T) {
+	require.Equal(t, 400, memory.GCPercent(0, 0))
+	require.Equal(t, 200, memory.GCPercent(32<<20, 0))
+	require.Equal(t, 200, memory.GCPercent(32<<20, 4*gib))
+	require.Equal(t, 100, memory.GCPercent(32<<20, 2*gib))
+	require.Equal(t, 50, memory.GCPercent(32<<20, 512<<20))
 }
 
 // With less than 100 bytes a series, the memcaches would be flushed at every scrape.

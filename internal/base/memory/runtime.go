@@ -23,13 +23,20 @@ func HeapLimit(process int64) int64 {
 // MachinePart is the default limit, as a part of the memory of the machine or container.
 const MachinePart = 0.9
 
-// The bounds of GCPercent.
+// The bounds of GCPercent for all but small heaps.
 const minGCPercent, maxGCPercent = 20, 50
 
-// GCPercent returns GOGC for a heap of so many live bytes. Writes hardly allocate, and a
-// large heap is mostly series and samples without pointers, which cost a collection nothing.
-// So it may grow by a half while it is small, and by a fifth when it is large.
-func GCPercent(live uint64) int {
-	const garbage = 256 * mib
-	return int(min(max(100*garbage/max(live, 1), minGCPercent), maxGCPercent))
+// GCPercent returns GOGC for a heap of so many live bytes, in a process with a limit of memory, or with 0 for none.
+// Writes hardly allocate, and a large heap is mostly series and samples without pointers, which cost a collection nothing.
+// So it may grow by a half, and by a fifth when it is large. A collection of the smallest heap still
+// takes as long as several panels, so a process with memory to spare leaves room for the garbage of many.
+func GCPercent(live uint64, limit int64) int {
+	const usualGarbage, leastGarbage, partOfLimit, mostPercent = 256 * mib, 64 * mib, 64, 400
+	percentFor := func(garbage int64) int { return int(100 * uint64(garbage) / max(live, 1)) }
+	least := int64(leastGarbage)
+	if limit > 0 {
+		least = min(least, limit/partOfLimit)
+	}
+	usual := min(max(percentFor(usualGarbage), minGCPercent), maxGCPercent)
+	return max(usual, min(percentFor(least), mostPercent))
 }
