@@ -56,7 +56,7 @@ func (r tableReader) Find(dst []wire.SeriesRef, tenant quorate.TenantID, prints 
 	return dst
 }
 
-func (r tableReader) Ends(dst []int64, tenant quorate.TenantID, key wire.IndexKey, refs []wire.SeriesRef, prints []wire.Fingerprint) (_ []int64, ok bool) {
+func (r tableReader) Ends(dst []wire.SeriesEnd, tenant quorate.TenantID, key wire.IndexKey, refs []wire.SeriesRef, prints []wire.Fingerprint) (_ []wire.SeriesEnd, ok bool) {
 	r.shard.mu.RLock()
 	defer r.shard.mu.RUnlock()
 	st := r.shard.st
@@ -70,16 +70,26 @@ func (r tableReader) Ends(dst []int64, tenant quorate.TenantID, key wire.IndexKe
 		}
 		switch {
 		case ref == wire.NoRef:
-			dst = append(dst, math.MinInt64)
+			dst = append(dst, wire.NoSamples())
 		case uint32(ref) >= t.Next() || t.Row(uint32(ref)).Check() != wire.RefCheckOf(ref, prints[i].Shard):
 			return dst, false
-		case t.Row(uint32(ref)).Kind() == seriestable.KindNone:
-			dst = append(dst, st.forgotten)
 		default:
-			dst = append(dst, max(t.Row(uint32(ref)).Time, st.forgotten))
+			dst = append(dst, endOf(t.Row(uint32(ref))).Join(wire.EndBy(st.forgotten)))
 		}
 	}
 	return dst, true
+}
+
+// endOf returns the end of the samples that a row knows of.
+func endOf(row *seriestable.Row) wire.SeriesEnd {
+	switch row.Kind() {
+	case seriestable.KindNone:
+		return wire.NoSamples()
+	case seriestable.KindFloat:
+		return wire.SeriesEnd{Time: row.Time, Value: math.Float64frombits(row.Bits)}
+	default:
+		return wire.EndBy(row.Time)
+	}
 }
 
 func (r tableReader) Extent() (next wire.SeriesRef, newest int64) {

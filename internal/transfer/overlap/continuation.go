@@ -2,6 +2,7 @@ package overlap
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/value"
@@ -10,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/model/wire"
 )
 
-// Most series of an import are new, or continue where their stored samples end. The time of that end shows
+// Most series of an import are new, or continue where their stored samples end. That end shows
 // that a Rule would leave out nothing, so their samples are not read.
 
 // course describes the times (ms) of a series' samples, in the order of the request.
@@ -19,6 +20,8 @@ type course struct {
 	first, last int64
 	// interval is at least what a Rule estimates at the first sample that is no staleness marker.
 	interval int64
+	// value is that of the first sample, unless beginsStale.
+	value float64
 	// beginsStale means that the first sample may be such a marker.
 	beginsStale bool
 	// unordered means that a sample is not later than the one before it.
@@ -30,23 +33,23 @@ func (c *course) add(in *wire.WriteRequest, position int) {
 	from, to := in.RowsOf(position)
 	for at := from.FloatEnd; at < to.FloatEnd; at++ {
 		if c.samples < 2 {
-			c.begin(in.Timestamps[at], value.IsStaleNaN(in.Values[at]))
+			c.begin(in.Timestamps[at], in.Values[at])
 		}
 		c.extend(in.Timestamps[at])
 	}
 	for at := from.HistogramEnd; at < to.HistogramEnd; at++ {
 		if c.samples < 2 {
-			c.begin(in.Histograms[at].Timestamp, true) // only decoding would tell
+			c.begin(in.Histograms[at].Timestamp, math.Float64frombits(value.StaleNaN)) // only decoding would tell
 		}
 		c.extend(in.Histograms[at].Timestamp)
 	}
 }
 
 // begin notes the first or the second sample. They show an interval only if neither is a staleness marker.
-func (c *course) begin(t int64, mayBeStale bool) {
-	switch {
+func (c *course) begin(t int64, v float64) {
+	switch mayBeStale := value.IsStaleNaN(v); {
 	case c.samples == 0:
-		c.first, c.interval, c.beginsStale = t, LongestInterval, mayBeStale
+		c.first, c.value, c.interval, c.beginsStale = t, v, LongestInterval, mayBeStale
 	case !c.beginsStale && !mayBeStale:
 		c.interval = int64(min(uint64(t-c.first), uint64(LongestInterval)))
 	}
@@ -59,8 +62,16 @@ func (c *course) extend(t int64) {
 
 // follows reports whether a Rule takes all samples if no stored one is later than end. None of them lies between stored
 // ones then, so only a false reset could keep one out. Each but the first is over an interval away from the stored ones.
-func (c *course) follows(end int64) bool {
-	return !c.unordered && end <= shifted(c.first, -resetDistance(c.interval))
+func (c *course) follows(end wire.SeriesEnd) bool {
+	if c.unordered || end.Time >= c.first {
+		return false
+	}
+	return end.Time <= shifted(c.first, -resetDistance(c.interval)) || !c.mayDip(end)
+}
+
+// mayDip reports whether the first sample may be a slight fall from the end of the stored ones.
+func (c *course) mayDip(end wire.SeriesEnd) bool {
+	return c.beginsStale || math.IsNaN(end.Value) || fallsSlightly(Sample{V: end.Value}, Sample{V: c.value})
 }
 
 // spareContinuations removes the series that need no comparison from q.series.
@@ -80,7 +91,7 @@ func (q *request) spareContinuations(ctx context.Context, r Reader, tenant quora
 }
 
 // endsOf is Reader.SeriesEnds for the time in which stored samples are neighbours of the request's.
-func (q *request) endsOf(ctx context.Context, r Reader, tenant quorate.TenantID, series []wire.RequestSeries, labels wire.LabelSource) ([]int64, bool) {
+func (q *request) endsOf(ctx context.Context, r Reader, tenant quorate.TenantID, series []wire.RequestSeries, labels wire.LabelSource) ([]wire.SeriesEnd, bool) {
 	if len(series) == 0 || q.oldest > q.newest {
 		return nil, false
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/model/wire"
 )
 
-func (s *store) SeriesEnds(ctx context.Context, _ quorate.TenantID, series []wire.RequestSeries, source wire.LabelSource, _, _ int64) (ends []int64, ok bool) {
+func (s *store) SeriesEnds(ctx context.Context, _ quorate.TenantID, series []wire.RequestSeries, source wire.LabelSource, _, _ int64) (ends []wire.SeriesEnd, ok bool) {
 	if s.failure != nil || s.hidesEnds {
 		return nil, false
 	}
@@ -31,7 +31,8 @@ func (s *store) SeriesEnds(ctx context.Context, _ quorate.TenantID, series []wir
 		if err != nil {
 			return nil, false
 		}
-		ends = append(ends, append([]Sample{{T: math.MinInt64}}, have...)[len(have)].T)
+		last := append([]Sample{{T: math.MinInt64}}, have...)[len(have)]
+		ends = append(ends, wire.SeriesEnd{Time: last.T, Value: last.V})
 	}
 	return ends, true
 }
@@ -105,8 +106,8 @@ func TestARuleTakesAllSamplesThatFollowTheStoredOnes(t *testing.T) {
 	rng, followed := rand.New(rand.NewPCG(1, 2)), 0
 	for range 2000 {
 		stored := scraped(noon, noon+5*minute, []int64{10 * second, minute}[rng.IntN(2)], 0)
-		end := stored[len(stored)-1].T
-		q := newRequest(requestOf(wire.ImportOfScrapes, randomScrapes(rng, end+rng.Int64N(3*minute))), time.UnixMilli(now))
+		end := wire.SeriesEnd{Time: stored[len(stored)-1].T, Value: stored[len(stored)-1].V}
+		q := newRequest(requestOf(wire.ImportOfScrapes, randomScrapes(rng, end.Time+rng.Int64N(3*minute))), time.UnixMilli(now))
 		require.NoError(t, q.group())
 		q.addRows()
 		if len(q.series) == 0 || !q.series[0].course.follows(end) {
@@ -115,7 +116,7 @@ func TestARuleTakesAllSamplesThatFollowTheStoredOnes(t *testing.T) {
 		followed++
 		q.series[0].stored = stored
 		q.series[0].judge(q.in, Rule{Complementary: rng.IntN(2) == 0, Now: now, Counter: true, Scraped: true})
-		q.each(func(_ *series, r *row) { t.Errorf("%+v is left out after %d", *r, end) })
+		q.each(func(_ *series, r *row) { t.Errorf("%+v is left out after %d", *r, end.Time) })
 	}
 	require.Greater(t, followed, 300)
 }

@@ -35,9 +35,9 @@ type Appender interface {
 // Reader reads the samples of tenants, with every write that was acknowledged before.
 type Reader interface {
 	Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
-	// SeriesEnds returns for each series a time (ms) after which it has no sample in [mint, maxt]. It is far cheaper
+	// SeriesEnds returns for each series an end after which it has no sample in [mint, maxt] (ms). It is far cheaper
 	// than a Querier, but cannot always tell.
-	SeriesEnds(ctx context.Context, tenant quorate.TenantID, series []wire.RequestSeries, labels wire.LabelSource, mint, maxt int64) (ends []int64, ok bool)
+	SeriesEnds(ctx context.Context, tenant quorate.TenantID, series []wire.RequestSeries, labels wire.LabelSource, mint, maxt int64) (ends []wire.SeriesEnd, ok bool)
 }
 
 // Guard compares the samples of imports with the stored ones. It is an Appender, and passes other requests

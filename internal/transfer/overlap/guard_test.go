@@ -350,12 +350,19 @@ func TestWideLinesAreNotComparedWithTheirOwnPast(t *testing.T) {
 	}
 }
 
-// The other scraper's clock is behind, and it has lost this target, but not another one with the same metric.
-func TestWideLinesJustAfterAnotherScrapersLastSampleAreCompared(t *testing.T) {
-	g, _ := newGuard(t)
-	in := requestOf(wire.NoImport)
-	addSeries(in, counterName(), []Sample{{T: noon - 2*second, V: 1000}})
-	addSeries(in, labels.NewBuilder(counterName()).Set("instance", "other").Labels(), []Sample{{T: noon + second, V: 1}})
-	mustAppend(t, g, in)
-	require.True(t, g.mayOverlap(t.Context(), 1, newRequest(scrapeOf(counterName(), Sample{T: noon, V: 995}, fewSeries), g.Now())))
+func TestWideLinesJustAfterTheStoredSamplesAreComparedIfACounterDips(t *testing.T) {
+	for _, c := range []struct {
+		metric   string
+		value    float64
+		compared bool
+	}{{"jobs_total", 995, true}, {"jobs_total", 1005, false}, {"jobs_total", 3, false}, {"temperature", 995, false}} {
+		g, s := newGuard(t)
+		name := labels.NewBuilder(counterName()).Set(labels.MetricName, c.metric).Labels()
+		in := requestOf(wire.NoImport)
+		addSeries(in, name, []Sample{{T: noon - 2*second, V: 1000}})
+		mustAppend(t, g, in)
+		q := newRequest(scrapeOf(name, Sample{T: noon, V: c.value}, fewSeries), g.Now())
+		require.Equal(t, c.compared, g.mayOverlap(t.Context(), 1, q), "%+v", c)
+		require.Zero(t, s.reads)
+	}
 }

@@ -2,6 +2,7 @@ package overlap
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -36,8 +37,8 @@ func (g *Guard) mayOverlap(ctx context.Context, tenant quorate.TenantID, q *requ
 	case !q.isWide():
 		return true
 	}
-	later, err := q.hasLaterSamples(ctx, g.Reader, tenant)
-	return later || err != nil // the comparison deals with the error
+	meets, err := q.meetsStoredSamples(ctx, g.Reader, tenant)
+	return meets || err != nil // the comparison deals with the error
 }
 
 func (g *Guard) hasOverlapped(tenant quorate.TenantID, now int64) bool {
@@ -74,15 +75,41 @@ func (q *request) isWide() bool {
 	return false
 }
 
-// hasLaterSamples reports whether the request's series may have samples that follow its oldest one, and are neighbours of
-// its own. A history in order of time finds none, unless somebody else has written there. Unless all its series
-// have ended well before it, it reads their whole metrics, which are quicker to select than thousands of series.
-func (q *request) hasLaterSamples(ctx context.Context, r Reader, tenant quorate.TenantID) (bool, error) {
+// meetsStoredSamples reports whether the stored samples of the request's series may be neighbours of its own, and those of
+// another scraper. A history in order of time meets none, unless somebody else has written there.
+func (q *request) meetsStoredSamples(ctx context.Context, r Reader, tenant quorate.TenantID) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
-	if ends, ok := q.endsOf(ctx, r, tenant, q.in.Series, q.in.Labels); ok && slices.Max(ends) <= shifted(q.oldest, -ClockSkew) {
-		return false, nil
+	ends, ok := q.endsOf(ctx, r, tenant, q.in.Series, q.in.Labels)
+	if !ok || slices.ContainsFunc(ends, func(end wire.SeriesEnd) bool { return end.Time > q.oldest }) {
+		return q.hasLaterSamples(ctx, r, tenant)
 	}
+	var canonical []byte
+	for position, end := range ends {
+		if end.Time <= shifted(q.oldest, -ClockSkew) {
+			continue
+		}
+		var own course
+		if own.add(q.in, position); own.samples == 0 || !own.mayDip(end) {
+			continue
+		}
+		if own.beginsStale || math.IsNaN(end.Value) {
+			return q.hasLaterSamples(ctx, r, tenant)
+		}
+		var err error
+		if canonical, err = q.in.Labels.CanonicalLabels(canonical[:0], position); err != nil {
+			return false, err
+		}
+		if isCounterName(metricOf(canonical)) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// hasLaterSamples reports whether the request's metrics have samples that follow its oldest one, and are neighbours of
+// its own. Whole metrics are quicker to select than thousands of series.
+func (q *request) hasLaterSamples(ctx context.Context, r Reader, tenant quorate.TenantID) (bool, error) {
 	matchers, err := q.metrics().Matchers()
 	if err != nil || len(matchers) == 0 {
 		return false, err
@@ -116,15 +143,20 @@ func (q *request) metrics() lookup.Series {
 		if canonical, err = q.in.Labels.CanonicalLabels(canonical[:0], i); err != nil {
 			continue // the Appender rejects the series
 		}
-		for it := wire.IterLabels(canonical); it.Next(); {
-			if string(it.Name()) != labels.MetricName {
-				continue
-			}
-			name = wire.AppendLabel(name[:0], labels.MetricName, string(it.Value()))
-			if metrics[string(name)] == nil {
-				metrics.Add(name, i)
-			}
+		name = wire.AppendLabel(name[:0], labels.MetricName, string(metricOf(canonical)))
+		if metrics[string(name)] == nil {
+			metrics.Add(name, i)
 		}
 	}
 	return metrics
+}
+
+// metricOf returns the name of the metric of a valid series.
+func metricOf(canonical []byte) []byte {
+	for it := wire.IterLabels(canonical); it.Next(); {
+		if string(it.Name()) == labels.MetricName {
+			return it.Value()
+		}
+	}
+	return nil
 }

@@ -187,7 +187,7 @@ func (q *request) judge(s *series) {
 	if len(s.stored) == 0 && s.senders == 1 && !s.repeatsATime() {
 		return
 	}
-	if len(s.stored) > 0 && s.senders == 1 && s.course.follows(s.stored[len(s.stored)-1].T) {
+	if len(s.stored) > 0 && s.senders == 1 && s.course.follows(wire.EndBy(s.stored[len(s.stored)-1].T)) {
 		return
 	}
 	rule := Rule{Complementary: q.in.Import != wire.ImportOfScrapes, Now: q.now}

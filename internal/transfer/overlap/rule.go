@@ -1,9 +1,9 @@
 package overlap
 
 import (
+	"bytes"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -39,8 +39,11 @@ func Level(count, sum float64) float64 {
 
 // HasCounterName reports whether a metric is a counter by Prometheus' conventions.
 func HasCounterName(series labels.Labels) bool {
-	name := series.Get(labels.MetricName)
-	return slices.ContainsFunc([]string{"_total", "_count", "_sum", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+	return isCounterName([]byte(series.Get(labels.MetricName)))
+}
+
+func isCounterName(metric []byte) bool {
+	return slices.ContainsFunc([]string{"_total", "_count", "_sum", "_bucket"}, func(suffix string) bool { return bytes.HasSuffix(metric, []byte(suffix)) })
 }
 
 // SafeDistance returns the time (ms) within which a slow scrape or the clocks can make a counter seem to fall.

@@ -2,7 +2,6 @@ package writer
 
 import (
 	"context"
-	"math"
 	"slices"
 	"sync"
 
@@ -23,10 +22,10 @@ type OwnSets interface {
 // endsAtOnce bounds the memory of a search for ends, and how long it keeps Apply waiting.
 const endsAtOnce = 1024
 
-// SeriesEnds returns for each series a time (ms) after which it has no sample in [mint, maxt]. It is that of the series'
-// newest sample or a later one, and math.MinInt64 for a series that is new, invalid or withheld. It reads no samples,
+// SeriesEnds returns for each series an end after which it has no sample in [mint, maxt] (ms).
+// A series that is new, invalid or withheld has wire.NoSamples. It reads no samples,
 // and parses only the labels of series without a cached ref. ok is false if the sets on this node cannot tell.
-func (w *Writer) SeriesEnds(ctx context.Context, tenant quorate.TenantID, series []wire.RequestSeries, labels wire.LabelSource, mint, maxt int64) (ends []int64, ok bool) {
+func (w *Writer) SeriesEnds(ctx context.Context, tenant quorate.TenantID, series []wire.RequestSeries, labels wire.LabelSource, mint, maxt int64) (ends []wire.SeriesEnd, ok bool) {
 	if w.own == nil {
 		return nil, false
 	}
@@ -36,7 +35,7 @@ func (w *Writer) SeriesEnds(ctx context.Context, tenant quorate.TenantID, series
 	}
 	s := spareSearches.Get().(*endSearch)
 	defer s.release()
-	s.tenant, s.labels, s.ends = tenant, labels, slices.Repeat([]int64{math.MinInt64}, len(series))
+	s.tenant, s.labels, s.ends = tenant, labels, slices.Repeat([]wire.SeriesEnd{wire.NoSamples()}, len(series))
 	for len(own) > 0 {
 		if own, ok = s.takeBucket(m, own, &w.numbers); !ok {
 			return nil, false
@@ -54,13 +53,13 @@ func (w *Writer) SeriesEnds(ctx context.Context, tenant quorate.TenantID, series
 type endSearch struct {
 	tenant quorate.TenantID
 	labels wire.LabelSource
-	ends   []int64
+	ends   []wire.SeriesEnd
 
 	shards    []shardSearch // of the current bucket
 	routes    [endsAtOnce]routecache.Route
 	missing   []int32
 	canonical []byte
-	found     []int64
+	found     []wire.SeriesEnd
 }
 
 var spareSearches = sync.Pool{New: func() any { return new(endSearch) }}
@@ -127,7 +126,7 @@ func (s *endSearch) search(cache *routecache.Cache, series []wire.RequestSeries,
 			return false
 		}
 		for n, position := range shard.series {
-			s.ends[position] = max(s.ends[position], s.found[n])
+			s.ends[position] = s.ends[position].Join(s.found[n])
 		}
 	}
 	return true

@@ -14,11 +14,14 @@ import (
 )
 
 // endsBy asks a node for the ends of some series from mint to maxt. It returns nil if the node cannot tell.
-func endsBy(t *testing.T, r *Rig, by *Node, s *Sent, mint, maxt int64) []int64 {
+func endsBy(t *testing.T, r *Rig, by *Node, s *Sent, mint, maxt int64) (times []int64) {
 	t.Helper()
 	ends, ok := by.SeriesEnds(t.Context(), r.Tenant, s.Request().Series, s, mint, maxt)
 	require.Equal(t, ok, ends != nil)
-	return ends
+	for _, end := range ends {
+		times = append(times, end.Time)
+	}
+	return times
 }
 
 func TestEndsAreTheNewestSamplesOfAllBucketsInTheRange(t *testing.T) {
@@ -46,6 +49,21 @@ func TestAnEndCoversWhatADeleteHasLeft(t *testing.T) {
 	require.GreaterOrEqual(t, endsBy(t, r, r.Node, s, At(0), At(30))[0], At(10))
 	r.MustWrite(t, ManySeries(1, At(5))...) // the set takes it for the newest
 	require.GreaterOrEqual(t, endsBy(t, r, r.Node, s, At(0), At(30))[0], At(10))
+}
+
+func TestAnEndHasTheNewestValueUnlessADeleteMayHaveLeftALaterOne(t *testing.T) {
+	r := NewRig(t)
+	s := r.MustWrite(t, ManySeries(1, At(10))...)
+	valueAtTheEnd := func() float64 {
+		ends, ok := r.SeriesEnds(t.Context(), r.Tenant, s.Request().Series, s, At(0), At(30))
+		require.True(t, ok)
+		return ends[0].Value
+	}
+	require.Equal(t, s.Request().Values[0], valueAtTheEnd())
+	r.MustWrite(t, ManySeries(1, At(20))...)
+	r.MustDelete(t, At(20), At(20), Named("m"))
+	r.MustWrite(t, ManySeries(1, At(5))...)
+	require.True(t, math.IsNaN(valueAtTheEnd()))
 }
 
 func TestEndsOfSeriesWithoutLabels(t *testing.T) {
