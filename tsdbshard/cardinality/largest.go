@@ -68,10 +68,9 @@ func (s Sums) Add(list []index.Stat) {
 
 // Largest returns the limit largest entries, the largest first.
 func (s Sums) Largest(limit int) []index.Stat {
-	sorted := make([]index.Stat, 0, len(s))
+	largest := newLargest(limit)
 	for name, count := range s {
-		sorted = append(sorted, index.Stat{Name: name, Count: count})
+		largest.Add(name, "", count)
 	}
-	slices.SortFunc(sorted, compare)
-	return sorted[:min(limit, len(sorted))]
+	return largest.Sorted()
 }

@@ -31,7 +31,20 @@ func (r *Reader) stats(ctx context.Context, of reading, label string, limit int)
 		stats, err := cardinality.StatsOf(ctx, day, label, limit)
 		return stats, pinned.warnings, err
 	}
+	if len(pinned.shards) == 1 {
+		stats, err := pinned.shards[0].stats(ctx, of.tenant, label, limit)
+		return stats, pinned.warnings, err
+	}
 	return r.statsOfBucket(ctx, pinned, of, label, limit)
+}
+
+// stats returns the statistics of the shard's base, and reserves their memory.
+func (p *pinnedShard) stats(ctx context.Context, tenant quorate.TenantID, label string, limit int) (*tsdb.Stats, error) {
+	s, err := p.base.Stats(ctx, tenant, label, limit)
+	if err != nil {
+		return nil, err
+	}
+	return s, queryctx.Reserve(ctx, bytesOfStats(s))
 }
 
 // statsOfBucket adds up the statistics of the shards of one bucket.
@@ -39,10 +52,7 @@ func (r *Reader) statsOfBucket(ctx context.Context, pinned *pinned, of reading, 
 	sum := &tsdb.Stats{}
 	series, sizes, pairs, values := cardinality.Sums{}, cardinality.Sums{}, cardinality.Sums{}, cardinality.Sums{}
 	for i := range pinned.shards {
-		s, err := pinned.shards[i].base.Stats(ctx, of.tenant, label, depthOf(limit))
-		if err == nil {
-			err = queryctx.Reserve(ctx, bytesOfStats(s))
-		}
+		s, err := pinned.shards[i].stats(ctx, of.tenant, label, depthOf(limit))
 		if err != nil {
 			return nil, nil, err
 		}
