@@ -33,23 +33,32 @@ const entryMark = "\x00"
 // Entry returns the metadata under a name of its own. A family has at most 4096 such
 // names, so a help text that changes constantly takes bounded space.
 func (m Metadata) Entry() Metadata {
-	hash := sha256.Sum256([]byte(m.Type + entryMark + m.Unit + entryMark + m.Help))
-	m.Family += entryMark + hex.EncodeToString(hash[:2])[:3]
+	suffix := m.entrySuffix()
+	m.Family += entryMark + string(suffix[:])
 	return m
+}
+
+func (m Metadata) entrySuffix() [3]byte {
+	text := make([]byte, 0, 512) // on the stack, for all but long texts
+	text = append(append(text, m.Type...), entryMark...)
+	text = append(append(text, m.Unit...), entryMark...)
+	hash := sha256.Sum256(append(text, m.Help...))
+	var digits [4]byte
+	hex.Encode(digits[:], hash[:2])
+	return [3]byte(digits[:])
 }
 
 // OfEntry reverses Entry. It reports false if m is not the result of Entry.
 func (m Metadata) OfEntry() (Metadata, bool) {
-	family, _, found := strings.CutLast(m.Family, entryMark)
+	family, suffix, found := strings.CutLast(m.Family, entryMark)
 	if !found {
 		return m, false
 	}
-	plain := m
-	plain.Family = family
-	if plain.Entry() != m {
+	if own := m.entrySuffix(); string(own[:]) != suffix {
 		return m, false // a family that happens to have such a name
 	}
-	return plain, true
+	m.Family = family
+	return m, true
 }
 
 // MayDescribe reports whether metadata stored under a name may belong to the family.
