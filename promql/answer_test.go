@@ -92,7 +92,6 @@ func TestAnAnswerIsWholeOrTooLarge(t *testing.T) {
 		s := withLongTexts(t, memory)
 		for _, path := range []string{
 			"/api/v1/query?query=" + url.QueryEscape(doubled),
-			"/api/v1/query_exemplars?query=" + url.QueryEscape(long),
 			"/api/v1/metadata",
 			"/api/v1/search/metric_names?include_metadata=true",
 			"/api/v1/label/text/values",
@@ -103,6 +102,7 @@ func TestAnAnswerIsWholeOrTooLarge(t *testing.T) {
 			require.Equal(t, want, r.code, "%.60s: %.200s", path, r.body)
 			require.Equal(t, want != http.StatusOK, strings.Contains(r.body, "MiB of memory"), path)
 		}
+		require.Equal(t, http.StatusOK, s.get(t, "/api/v1/query_exemplars?query="+url.QueryEscape(long)).code, "it is sent in pieces")
 		code, _, body := s.read(t, &prompb.ReadRequest{Queries: query})
 		require.Equal(t, want, code, "remote read: %.200s", body)
 		testwait.For(t, "the release of the memory", func() bool { return s.api.MemoryBytes() == 0 })

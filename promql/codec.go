@@ -2,8 +2,6 @@ package promql
 
 import (
 	jsoniter "github.com/json-iterator/go"
-	"github.com/prometheus/prometheus/model/exemplar"
-	"github.com/prometheus/prometheus/model/labels"
 	apiv1 "github.com/prometheus/prometheus/web/api/v1"
 )
 
@@ -23,27 +21,11 @@ func encode(response *apiv1.Response) ([]byte, error) {
 
 // sizeOf returns the approximate encoded length of data.
 func sizeOf(data any) int {
-	const (
-		envelope = 512
-		label    = 6  // in addition to name and value
-		sample   = 36 // time and value
-	)
+	const envelope = 512
 	size := envelope
-	add := func(ls labels.Labels, samples int) {
-		size += int(ls.ByteSize()) + label*ls.Len() + sample*(samples+1)
-	}
-	switch list := data.(type) {
-	case []string:
-		for _, text := range list {
-			size += len(text) + len(`"",`)
-		}
-	case []exemplar.QueryResult:
-		for i := range list {
-			add(list[i].SeriesLabels, 0)
-			for _, e := range list[i].Exemplars {
-				add(e.Labels, 1)
-			}
-		}
+	list, _ := data.([]string)
+	for _, text := range list {
+		size += len(text) + len(`"",`)
 	}
 	return size
 }

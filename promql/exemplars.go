@@ -2,16 +2,94 @@ package promql
 
 import (
 	"context"
+	"errors"
 	"io"
+	"net/http"
+	"net/url"
 
 	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/timestamp"
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/model/queryctx"
+	"github.com/quorate/quorate/internal/read/sampletext"
 )
+
+// serveExemplars answers as Prometheus' handler does, but sends its answer in pieces.
+func (a *API) serveExemplars(w http.ResponseWriter, r *http.Request) {
+	varyByOrigin(w)
+	s, err := a.parseExemplars(r.Form)
+	if err != nil {
+		a.fail(w, typeBadData, err)
+		return
+	}
+	if len(s.selectors) == 0 {
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	var results []exemplar.QueryResult
+	q, err := a.source.ExemplarQuerier(r.Context())
+	if err == nil {
+		results, err = q.Select(s.mint, s.maxt, s.selectors...)
+	}
+	if err != nil {
+		a.fail(w, typeOfFailure(err), err)
+		return
+	}
+	sendExemplars(w, results)
+}
+
+func (a *API) parseExemplars(form url.Values) (s selection, _ error) {
+	start, end, err := optionalRange(form)
+	if err != nil {
+		return s, err
+	}
+	if end.Before(start) {
+		return s, errors.New("end timestamp must not be before start timestamp")
+	}
+	expression, err := a.parser.ParseExpr(form.Get("query"))
+	if err != nil {
+		return s, err
+	}
+	s.mint, s.maxt, s.selectors = timestamp.FromTime(start), timestamp.FromTime(end), parser.ExtractSelectors(expression)
+	return s, nil
+}
+
+func sendExemplars(w http.ResponseWriter, results []exemplar.QueryResult) {
+	out := newOutput(w)
+	defer out.release()
+	w.Header().Set("Content-Type", "application/json")
+	out.text = append(out.text, `{"status":"success","data":[`...)
+	var clock sampletext.Clock
+	for i, series := range results {
+		if i > 0 {
+			out.text = append(out.text, ',')
+		}
+		out.text = sampletext.AppendLabels(append(out.text, `{"seriesLabels":`...), series.SeriesLabels)
+		out.text = append(out.text, `,"exemplars":[`...)
+		for k := range series.Exemplars {
+			if k > 0 {
+				out.text = append(out.text, ',')
+			}
+			if out.text = appendExemplar(out.text, &series.Exemplars[k], &clock); out.isFull() && out.flush() != nil {
+				return // the client is gone
+			}
+		}
+		out.text = append(out.text, `]}`...)
+	}
+	out.text = append(out.text, `]}`...)
+	out.end()
+}
+
+func appendExemplar(b []byte, e *exemplar.Exemplar, clock *sampletext.Clock) []byte {
+	b = sampletext.AppendLabels(append(b, `{"labels":`...), e.Labels)
+	b = appendQuoted(append(b, `,"value":`...), e.Value)
+	b, at := sampletext.Spare(append(b, `,"timestamp":`...), 1)
+	return append(b[:at+clock.PutSeconds((*sampletext.Field)(b[at:]), e.Ts)], '}')
+}
 
 // ExemplarQuerier opens the tenant's exemplars for one Select.
 func (q *queryable) ExemplarQuerier(ctx context.Context) (storage.ExemplarQuerier, error) {
@@ -35,9 +113,6 @@ func (q *exemplarQuerier) Select(start, end int64, selectors ...[]*labels.Matche
 		q.use.values(q.ctx, start, "", selectors)
 		err = Collect(q.ctx, func(ctx context.Context) error {
 			found, more, err := readExemplars(ctx, q.of.source, q.of.tenant.ID, start, end, q.of.filter.Narrow(selectors...))
-			if err == nil {
-				err = queryctx.Reserve(ctx, exemplarsResponseBytes(found))
-			}
 			if err == nil { // a request that waits must hold nothing
 				results, warnings = found, more
 			}
@@ -48,10 +123,6 @@ func (q *exemplarQuerier) Select(start, end int64, selectors ...[]*labels.Matche
 		return nil, fromStorage(q.ctx, err)
 	}
 	noteWarnings(q.ctx, warnings)
-	if results == nil {
-		// Grafana's health check expects a list, and nil would be encoded as null.
-		results = []exemplar.QueryResult{}
-	}
 	return results, nil
 }
 
@@ -73,15 +144,4 @@ func readExemplars(ctx context.Context, source Queryable, tenant quorate.TenantI
 		warnings = w.Warnings()
 	}
 	return results, warnings, nil
-}
-
-func exemplarsResponseBytes(results []exemplar.QueryResult) (bytes int) {
-	const each = textCopies * len(`{"labels":{},"value":"0.12345678","timestamp":1700000000.123},`)
-	for _, r := range results {
-		bytes += each + labelsResponseBytes(r.SeriesLabels)
-		for _, e := range r.Exemplars {
-			bytes += each + labelsResponseBytes(e.Labels)
-		}
-	}
-	return bytes
 }

@@ -6,7 +6,9 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/util/jsonutil"
+
+	"github.com/quorate/quorate/internal/read/sampletext"
+	"github.com/quorate/quorate/tsdbshard/histograms"
 )
 
 const boundBits = 10
@@ -53,12 +55,10 @@ func appendHistogramPieces(pieces []parser.Value, one upstream.Matrix) []parser.
 // the series, and the last closes it.
 func (e *resultEncoder) histograms(of *upstream.Series, from, to int) {
 	s := e.stream
-	if from == 0 {
-		s.WriteRaw(`{"metric":`)
-		s.WriteVal(&of.Metric)
-		s.WriteRaw(`,"histograms":[`)
-	}
 	b := s.Buffer()
+	if from == 0 {
+		b = append(sampletext.AppendLabels(append(b, `{"metric":`...), of.Metric), `,"histograms":[`...)
+	}
 	for _, p := range of.Histograms[from:to] {
 		b = append(e.appendHistogram(e.appendTime(b, p.T), p.H), `],`...)
 	}
@@ -68,11 +68,10 @@ func (e *resultEncoder) histograms(of *upstream.Series, from, to int) {
 }
 
 func (e *resultEncoder) appendHistogram(b []byte, h *histogram.FloatHistogram) []byte {
-	b = e.appendFloat(append(b, `{"count":`...), h.Count)
-	b = e.appendFloat(append(b, `,"sum":`...), h.Sum)
+	b = appendQuoted(append(b, `{"count":`...), h.Count)
+	b = appendQuoted(append(b, `,"sum":`...), h.Sum)
 	before, end := `,"buckets":[[`, `}`
-	for it := h.AllBucketIterator(); it.Next(); {
-		bucket := it.At()
+	for bucket := range histograms.Buckets(h) {
 		if bucket.Count == 0 {
 			continue
 		}
@@ -85,16 +84,16 @@ func (e *resultEncoder) appendHistogram(b []byte, h *histogram.FloatHistogram) [
 		}
 		b = e.appendBound(append(append(b, before...), rule, ','), bucket.Lower)
 		b = e.appendBound(append(b, ','), bucket.Upper)
-		b = e.appendFloat(append(b, ','), bucket.Count)
+		b = appendQuoted(append(b, ','), bucket.Count)
 		before, end = `],[`, `]]}`
 	}
 	return append(b, end...)
 }
 
-func (e *resultEncoder) appendFloat(b []byte, v float64) []byte {
-	e.stream.SetBuffer(b)
-	jsonutil.MarshalFloat(v, e.stream)
-	return e.stream.Buffer()
+// appendQuoted appends a float in quotes.
+func appendQuoted(b []byte, v float64) []byte {
+	b, at := sampletext.Spare(append(b, '"'), 1)
+	return append(b[:at+sampletext.PutFloat((*sampletext.Field)(b[at:]), v)], '"')
 }
 
 func (e *resultEncoder) appendBound(b []byte, v float64) []byte {
@@ -103,7 +102,7 @@ func (e *resultEncoder) appendBound(b []byte, v float64) []byte {
 	if known.bits == bits && known.length > 0 {
 		return append(b, known.text[:known.length]...)
 	}
-	more := e.appendFloat(b, v)
+	more := appendQuoted(b, v)
 	known.bits, known.length = bits, uint8(copy(known.text[:], more[len(b):]))
 	return more
 }

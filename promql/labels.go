@@ -71,11 +71,7 @@ func (a *API) parseLabels(form url.Values, label string) (p labelParameters, err
 	if p.limit, err = limitParam(form); err != nil {
 		return p, err
 	}
-	start, err := optionalTime(form, "start", apiv1.MinTime)
-	if err != nil {
-		return p, err
-	}
-	end, err := optionalTime(form, "end", apiv1.MaxTime)
+	start, end, err := optionalRange(form)
 	if err != nil {
 		return p, err
 	}

@@ -1,6 +1,7 @@
 package promql_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func randomRequest(ctx context.Context, chance *rand.Rand) (_ func() *http.Reque
 		form.Set(name, choices[name].pick(chance))
 	}
 	form["match[]"] = append(form["match[]"], choices["match[]"].pick(chance))[:chance.IntN(3)]
-	path := "/api/v1/" + []string{"query", "query_range", "labels", "label/" + form.Get("label") + "/values"}[chance.IntN(4)]
+	path := "/api/v1/" + []string{"query", "query_range", "query_exemplars", "labels", "label/" + form.Get("label") + "/values"}[chance.IntN(5)]
 	posts := chance.IntN(2) == 0
 	return func() *http.Request {
 		r := httptest.NewRequestWithContext(ctx, http.MethodGet, path+"?"+form.Encode(), http.NoBody)
@@ -107,6 +108,9 @@ func TestOwnHandlersAnswerAsPrometheusDoes(t *testing.T) {
 		got, want := httptest.NewRecorder(), httptest.NewRecorder()
 		ours.ServeHTTP(got, request())
 		theirs.ServeHTTP(want, request())
+		if want.Body.String() == `{"status":"success","data":null}` { // Grafana's health check of exemplars expects a list
+			want.Body = bytes.NewBufferString(`{"status":"success","data":[]}`)
+		}
 		description += fmt.Sprint(", failure: ", failure)
 		require.Equal(t, comparableBody(want), comparableBody(got), description)
 		require.Equal(t, want.Code, got.Code, description)
@@ -115,6 +119,6 @@ func TestOwnHandlersAnswerAsPrometheusDoes(t *testing.T) {
 		}
 		codes[got.Code]++
 	}
-	require.Equal(t, []int{200, 400, 422, 499, 500, 503}, slices.Sorted(maps.Keys(codes)))
+	require.Equal(t, []int{200, 204, 400, 422, 499, 500, 503}, slices.Sorted(maps.Keys(codes)))
 	require.Equal(t, s.store.opened.Load(), s.store.closed.Load())
 }

@@ -116,6 +116,9 @@ func piecesOf(result parser.Value) (pieces []parser.Value) {
 	case upstream.Vector:
 		first, samples := 0, 0
 		for i := range list {
+			if h := list[i].H; h != nil {
+				samples += numbersOf(h)
+			}
 			if samples += samplesOfLabels(list[i].Metric); samples >= pieceSamples || i == len(list)-1 {
 				pieces = append(pieces, list[first:i+1])
 				first, samples = i+1, 0

@@ -63,11 +63,12 @@ func (e *resultEncoder) encode(piece parser.Value) {
 
 func (e *resultEncoder) sample(of *upstream.Sample) {
 	s := e.stream
+	b := sampletext.AppendLabels(append(s.Buffer(), `{"metric":`...), of.Metric)
 	if of.H != nil {
-		s.WriteVal(of)
+		b = e.appendTime(append(b, `,"histogram":`...), of.T)
+		s.SetBuffer(append(e.appendHistogram(b, of.H), `]}`...))
 		return
 	}
-	b := sampletext.AppendLabels(append(s.Buffer(), `{"metric":`...), of.Metric)
 	s.SetBuffer(append(e.appendPoints(append(b, `,"value":`...), []upstream.FPoint{{T: of.T, F: of.F}}), '}'))
 }
 

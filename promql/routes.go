@@ -35,7 +35,7 @@ func (a *API) routes(theirs func(path string) http.HandlerFunc, registry feature
 	routes := []route{
 		{"GET POST", "/query", a.withDefaultRollup(a.serveQuery((*queryParameters).readInstant))},
 		{"GET POST", "/query_range", withOpenEnd(timetext.IsOpenEnd, a.serveQuery((*queryParameters).readRange))},
-		{"GET POST", "/query_exemplars", a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.withAnswerMemory(timed("/query_exemplars")))))},
+		{"GET POST", "/query_exemplars", a.inListTurn(withOpenEnd(timetext.MayBeOpenEnd, a.withFunctionsChecked(a.withAnswerMemory(a.serveExemplars))))},
 		{"GET POST", "/format_query", a.withPrintingReserved(a.withFunctionsChecked(theirs("/format_query")))},
 		{"GET POST", "/parse_query", a.withPrintingReserved(a.withFunctionsChecked(theirs("/parse_query")))},
 		{"POST", "/read", a.read()},

@@ -61,6 +61,15 @@ func optionalTime(form url.Values, name string, absent time.Time) (time.Time, er
 	return t, nil
 }
 
+// optionalRange reads start= and end=, each of which may be absent.
+func optionalRange(form url.Values) (start, end time.Time, err error) {
+	if start, err = optionalTime(form, "start", apiv1.MinTime); err != nil {
+		return start, end, err
+	}
+	end, err = optionalTime(form, "end", apiv1.MaxTime)
+	return start, end, err
+}
+
 // timeParam is optionalTime in milliseconds since the epoch. A number that is too large gives the nearest time.
 func timeParam(r *http.Request, name string, absent time.Time) (int64, error) {
 	if text := r.FormValue(name); text != "" {

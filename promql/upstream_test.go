@@ -139,6 +139,7 @@ func (a *API) Theirs() http.Handler {
 	return a.mount([]route{
 		{"GET POST", "/query", theirs("/query")},
 		{"GET POST", "/query_range", theirs("/query_range")},
+		{"GET POST", "/query_exemplars", a.withFunctionsChecked(theirs("/query_exemplars"))},
 		{"GET POST", "/labels", theirs("/labels")},
 		{"GET POST", "/label/{name}/values", func(w http.ResponseWriter, r *http.Request) {
 			theirs("/label/:name/values")(w, r.WithContext(router.WithParam(r.Context(), "name", r.PathValue("name"))))

@@ -93,7 +93,7 @@ func (tv *tenantView) EachExemplars(ctx context.Context, start, end int64, match
 				continue
 			}
 			result.Exemplars = append(result.Exemplars, exemplar.Exemplar{
-				Labels: seriestable.LabelsOf(e.labels), Value: math.Float64frombits(e.bits), Ts: e.t, HasTs: true,
+				Labels: seriestable.BuildLabels(&builder, e.labels), Value: math.Float64frombits(e.bits), Ts: e.t, HasTs: true,
 			})
 		}
 		if len(result.Exemplars) == 0 {

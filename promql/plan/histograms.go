@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/quorate/quorate/tsdbshard/histograms"
 	"github.com/quorate/quorate/tsdbshard/kernel"
 )
 
@@ -119,6 +120,7 @@ func (a aggregation) addTile(ctx context.Context, t *task, sums []kernel.Histogr
 // histogramRows sets the steps of a result at which an operand is a histogram.
 func (a arithmetic) histogramRows(ctx context.Context, t *task, out, left, right *row) (err error) {
 	var dropped [2]bool // the last pair that had no result, by which of them were histograms
+	copies := histograms.NewArena(len(out.Values))
 	for s := lifeOf(out); s.first < s.end && err == nil; s.first++ {
 		step := s.first
 		l, r := histogramAt(left, step), histogramAt(right, step)
@@ -126,13 +128,13 @@ func (a arithmetic) histogramRows(ctx context.Context, t *task, out, left, right
 		switch kinds, both := [2]bool{l != nil, r != nil}, l != nil && r != nil; {
 		case l == nil && r == nil || !has(left, step) || !has(right, step):
 		case a.op == parser.MUL && l == nil:
-			h = r.Copy().Mul(valueAt(left, step))
+			h = copies.Copy(r).Mul(valueAt(left, step))
 		case a.op == parser.MUL && r == nil:
-			h = l.Copy().Mul(valueAt(right, step))
+			h = copies.Copy(l).Mul(valueAt(right, step))
 		case a.op == parser.DIV && r == nil:
-			h = l.Copy().Div(valueAt(right, step))
+			h = copies.Copy(l).Div(valueAt(right, step))
 		case both && (a.op == parser.ADD || a.op == parser.SUB):
-			h, err = a.addOrSubtract(t, l, r)
+			h, err = a.addOrSubtract(t, copies.Copy(l), r)
 		case both && (a.op == parser.EQLC || a.op == parser.NEQ):
 			a.compare(out, step, l, r)
 		case kinds != dropped:
@@ -146,13 +148,14 @@ func (a arithmetic) histogramRows(ctx context.Context, t *task, out, left, right
 	return err
 }
 
+// addOrSubtract changes the left operand into the result.
 func (a arithmetic) addOrSubtract(t *task, left, right *histogram.FloatHistogram) (*histogram.FloatHistogram, error) {
 	combine, name := (*histogram.FloatHistogram).Add, annotations.HistogramAdd
 	if a.op == parser.SUB {
 		combine, name = (*histogram.FloatHistogram).Sub, annotations.HistogramSub
 	}
 	hints := []histogram.CounterResetHint{left.CounterResetHint, right.CounterResetHint}
-	h, _, boundsDiffer, err := combine(left.Copy(), right)
+	h, _, boundsDiffer, err := combine(left, right)
 	if err != nil || slices.Contains(hints, histogram.CounterReset) && !slices.Contains(hints, histogram.GaugeType) {
 		return nil, errHistograms
 	}
@@ -216,12 +219,20 @@ func histogramFunction(t *task, c *parser.Call, in [][]row) func(h *histogram.Fl
 	case name == "histogram_quantile" && !slices.ContainsFunc(in[1], hasFloats) && !slices.ContainsFunc(in[0][0].Values, isNoQuantile):
 		at := c.Args[1].PositionRange()
 		return func(h *histogram.FloatHistogram, step int) float64 {
-			return annotated(upstream.HistogramQuantile(in[0][0].Values[step], h, "", at))
+			q := in[0][0].Values[step]
+			if v, ok := histograms.Quantile(q, h); ok {
+				return v
+			}
+			return annotated(upstream.HistogramQuantile(q, h, "", at))
 		}
 	case name == "histogram_fraction" && !slices.ContainsFunc(in[2], hasFloats):
 		at := c.Args[2].PositionRange()
 		return func(h *histogram.FloatHistogram, step int) float64 {
-			return annotated(upstream.HistogramFraction(in[0][0].Values[step], in[1][0].Values[step], h, "", at))
+			lower, upper := in[0][0].Values[step], in[1][0].Values[step]
+			if v, ok := histograms.Fraction(lower, upper, h); ok {
+				return v
+			}
+			return annotated(upstream.HistogramFraction(lower, upper, h, "", at))
 		}
 	}
 	return nil

@@ -8,7 +8,9 @@ import (
 	"strconv"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	upstream "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/schema"
 	"github.com/prometheus/prometheus/util/annotations"
 
@@ -24,21 +26,21 @@ func (o histogramQuantile) evaluate(ctx context.Context, t *task, in [][]row) ([
 		return o.stepwise.evaluate(ctx, t, in)
 	}
 	by := newGrouping([]string{model.BucketLabel}, true)
-	histograms, err := by.divide(ctx, t, rows)
+	classic, err := by.divide(ctx, t, rows)
 	if err != nil {
 		return nil, err
 	}
-	bounds := make([][]float64, len(histograms.members))
-	for g, buckets := range histograms.members {
+	bounds := make([][]float64, len(classic.members))
+	for g, buckets := range classic.members {
 		if bounds[g] = sortBuckets(buckets); bounds[g] == nil {
 			return o.stepwise.evaluate(ctx, t, in)
 		}
 	}
-	return reduce(ctx, t, histograms.members, by, func(buckets *upstream.Buckets, at tile, alive []int, out []float64) error {
+	return reduce(ctx, t, classic.members, by, func(buckets *upstream.Buckets, at tile, alive []int, out []float64) error {
 		for step := at.first; step < at.end; step++ {
 			*buckets = (*buckets)[:0]
 			for _, i := range alive {
-				if v := valueAt(&histograms.members[at.group][i], step); !kernel.IsMissing(v) {
+				if v := valueAt(&classic.members[at.group][i], step); !kernel.IsMissing(v) {
 					*buckets = append(*buckets, upstream.Bucket{UpperBound: bounds[at.group][i], Count: v})
 				}
 			}
@@ -52,6 +54,47 @@ func (o histogramQuantile) evaluate(ctx context.Context, t *task, in [][]row) ([
 		}
 		return nil
 	})
+}
+
+// histogramQuantiles is histogram_quantiles with constant quantiles, and an ordinary label for them.
+type histogramQuantiles struct {
+	call  *parser.Call
+	label string
+}
+
+// quantilesOf returns the operator for a call of histogram_quantiles with some inputs.
+func quantilesOf(c *parser.Call, in []*node) operator {
+	label, isLiteral := c.Args[1].(*parser.StringLiteral)
+	if !isLiteral || schema.IsMetadataLabel(label.Val) {
+		return stepwise{c}
+	}
+	for _, n := range in[1:] {
+		if q, ok := n.operator.(constant); !ok || isNoQuantile(float64(q)) {
+			return stepwise{c}
+		}
+	}
+	return histogramQuantiles{c, label.Val}
+}
+
+func (o histogramQuantiles) evaluate(ctx context.Context, t *task, in [][]row) (all []row, _ error) {
+	var builder labels.Builder
+	for i, q := range in[1:] {
+		call := &parser.Call{Func: parser.Functions["histogram_quantile"], Args: parser.Expressions{o.call.Args[2+i], o.call.Args[0]}}
+		rows, err := histogramQuantile{stepwise{call}}.evaluate(ctx, t, [][]row{q, in[0]})
+		if err != nil {
+			return nil, err
+		}
+		text := labels.FormatOpenMetricsFloat(q[0].Values[0])
+		for _, r := range rows {
+			if err := t.reserve(rowBytes + int(r.Labels.ByteSize()) + len(o.label) + len(text)); err != nil {
+				return nil, err
+			}
+			builder.Reset(r.Labels)
+			r.Labels = builder.Set(o.label, text).Labels()
+			all = append(all, r)
+		}
+	}
+	return distinct(ctx, t, all)
 }
 
 // sortBuckets sorts the buckets of a histogram and returns their bounds. It returns nil if a bound is

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/schema"
 
+	"github.com/quorate/quorate/internal/model/labelorder"
 	"github.com/quorate/quorate/tsdbshard/kernel"
 )
 
@@ -121,7 +122,25 @@ func withoutEmpty(rows []row) []row {
 	return slices.DeleteFunc(rows, func(r row) bool { return len(r.Values) == 0 })
 }
 
-func byLabels(a, b row) int { return labels.Compare(a.Labels, b.Labels) }
+func labelsOfRow(r *row) labels.Labels { return r.Labels }
+
+// sortBytes returns the scratch space for sorting rows by their labels.
+func sortBytes(rows []row) int {
+	bytes := labelorder.ScratchBytes * len(rows)
+	for i := range rows {
+		bytes += int(rows[i].Labels.ByteSize())
+	}
+	return bytes
+}
+
+// sortRows sorts rows by their labels.
+func sortRows(t *task, rows []row) error {
+	if err := t.reserve(sortBytes(rows)); err != nil {
+		return err
+	}
+	labelorder.Sort(rows, labelsOfRow)
+	return nil
+}
 
 // withoutName drops the name of the metric, with its type and unit.
 func withoutName(ls labels.Labels) labels.Labels { return ls.DropReserved(schema.IsMetadataLabel) }

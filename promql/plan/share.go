@@ -4,11 +4,16 @@ import "fmt"
 
 // share makes equal parts of a tree one node, which is evaluated once. It returns the root.
 func share(root *node) *node {
-	known := make(map[string]*node)
+	known, hasForks := make(map[string]*node), false
+	root.walk(func(n *node) { hasForks = hasForks || len(n.inputs) > 1 })
 	var visit func(n *node)
 	visit = func(n *node) {
 		for i, in := range n.inputs {
 			visit(in)
+			if !hasForks { // so no two parts are equal, and keys would take a fiftieth of a small query
+				in.uses.Add(1)
+				continue
+			}
 			if key := in.key(); known[key] != nil {
 				for _, below := range in.inputs {
 					below.uses.Add(-1)
@@ -33,7 +38,7 @@ func share(root *node) *node {
 func (n *node) key() string {
 	key := fmt.Appendf(nil, "%v %t %T ", n.steps, n.expr == nil, n.operator)
 	switch o := n.operator.(type) {
-	case *fallback, stepwise, histogramQuantile: // the expression itself defines them
+	case *fallback, stepwise, histogramQuantile, histogramQuantiles: // the expression itself defines them
 		key = fmt.Appendf(key, "%p", n)
 	case fmt.Stringer:
 		key = append(key, o.String()...)

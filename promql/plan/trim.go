@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/quorate/quorate/tsdbshard/histograms"
 )
 
 // trim is </ or >/ between a vector and a scalar. It cuts the observations above or below the scalar out of
@@ -22,9 +24,10 @@ func (o trim) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) 
 	out := make([]row, len(rows))
 	err := each(ctx, t, len(rows), histogramWork*stepsIn(rows), func(_ *noScratch, i int) error {
 		out[i] = t.newRow(rows[i].Labels, lifeOf(&rows[i]))
+		copies := histograms.NewArena(len(rows[i].Histograms))
 		for j, h := range rows[i].Histograms {
 			if step := rows[i].First + j; h != nil && ctx.Err() == nil {
-				put(&out[i], step, 0, h.Copy().TrimBuckets(limits[step], o.op == parser.TRIM_UPPER))
+				put(&out[i], step, 0, copies.Copy(h).TrimBuckets(limits[step], o.op == parser.TRIM_UPPER))
 			}
 		}
 		return nil

@@ -1,11 +1,11 @@
 package plan
 
 import (
-	"slices"
-
 	upstream "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/quorate/quorate/internal/model/labelorder"
+	"github.com/quorate/quorate/tsdbshard/histograms"
 	"github.com/quorate/quorate/tsdbshard/kernel"
 )
 
@@ -21,7 +21,11 @@ const minLentPoints = 4096
 // valueOf returns the rows of the root as Prometheus' engine does.
 func (p *Plan) valueOf(rows []row) (parser.Value, error) {
 	values := countValues(rows)
-	if err := p.query.Take(resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*values + resultLabelCopies*widestLabels(rows)); err != nil {
+	bytes := resultSeriesBytes*len(rows) + (resultValueBytes-valueBytes)*values + resultLabelCopies*widestLabels(rows)
+	if p.query.Statement.Expr.Type() == parser.ValueTypeMatrix || p.query.Statement.Interval > 0 {
+		bytes += sortBytes(rows)
+	}
+	if err := p.query.Take(bytes); err != nil {
 		return nil, err
 	}
 	at, s := p.root.steps, p.query.Statement
@@ -31,7 +35,7 @@ func (p *Plan) valueOf(rows []row) (parser.Value, error) {
 	case instant && s.Expr.Type() == parser.ValueTypeVector:
 		return appendVector(make(upstream.Vector, 0, len(rows)), rows, 0, at.start), nil
 	}
-	slices.SortFunc(rows, byLabels)
+	labelorder.Sort(rows, labelsOfRow)
 	matrix := make(upstream.Matrix, len(rows))
 	points := p.query.Points
 	if points == nil || values < minLentPoints {
@@ -72,9 +76,10 @@ func seriesOf(r *row, at steps, points func(n int) []upstream.FPoint) upstream.S
 			s.Floats = append(s.Floats, upstream.FPoint{T: at.timeOf(r.First + i), F: v})
 		}
 	}
+	copies := histograms.NewArena(len(r.Histograms))
 	for i, h := range r.Histograms {
 		if h != nil {
-			s.Histograms = append(s.Histograms, upstream.HPoint{T: at.timeOf(r.First + i), H: h.Copy()})
+			s.Histograms = append(s.Histograms, upstream.HPoint{T: at.timeOf(r.First + i), H: copies.Copy(h)})
 		}
 	}
 	return s

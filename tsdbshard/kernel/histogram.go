@@ -113,8 +113,9 @@ func (e *Evaluator) Histograms(t *histograms.Table, room Room) (s Series, notes 
 	}
 	if e.plan.returnsHistograms() {
 		s = Series{First: steps.First, Values: e.row, Histograms: make([]*histogram.FloatHistogram, steps.Count())}
+		copies := histograms.NewArena(steps.Count())
 		for i := 0; i < len(s.Histograms) && err == nil; i++ {
-			s.Histograms[i], err = e.histograms.copyAt(steps.First+i, room.Reserve)
+			s.Histograms[i], err = e.histograms.copyAt(steps.First+i, &copies, room.Reserve)
 		}
 	} else {
 		s.First, s.Values, err = e.floatsOfHistograms(steps)
@@ -171,8 +172,9 @@ func (g *groups) keepHistograms(to *Row, steps Span, h *histogramEvaluator) erro
 	if err == nil {
 		to.First, to.Values, to.Histograms = steps.First, padded(nil, steps.Count()), make([]HistogramSum, steps.Count())
 	}
+	copies := histograms.NewArena(steps.Count())
 	for i := 0; i < len(to.Histograms) && err == nil; i++ {
-		to.Histograms[i].Sum, err = h.copyAt(steps.First+i, g.memory.reserve)
+		to.Histograms[i].Sum, err = h.copyAt(steps.First+i, &copies, g.memory.reserve)
 	}
 	return err
 }

@@ -4,14 +4,16 @@ import (
 	"math"
 
 	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/quorate/quorate/tsdbshard/histograms"
 )
 
 // VarianceOf is histogram_stdvar, with the operations of Prometheus' histogramVariance.
 func VarianceOf(h *histogram.FloatHistogram) float64 {
 	mean, custom := h.Sum/h.Count, h.UsesCustomBuckets()
 	var squares, carry float64
-	for buckets := h.AllBucketIterator(); buckets.Next(); {
-		if b := buckets.At(); b.Count != 0 {
+	for b := range histograms.Buckets(h) {
+		if b.Count != 0 {
 			off := middleOf(b.Lower, b.Upper, custom) - mean
 			squares, carry = addTo(squares, carry, b.Count*off*off)
 		}

@@ -177,13 +177,13 @@ func (h *histogramEvaluator) at(step int) (v *histogram.FloatHistogram, err erro
 }
 
 // copyAt is at for an answer. It reserves the copy's memory.
-func (h *histogramEvaluator) copyAt(step int, reserve func(bytes int) error) (*histogram.FloatHistogram, error) {
+func (h *histogramEvaluator) copyAt(step int, copies *histograms.Arena, reserve func(bytes int) error) (*histogram.FloatHistogram, error) {
 	v, err := h.at(step)
 	if v == nil || err != nil {
 		return nil, err
 	}
 	v = histograms.Normalize(&h.pair[0], v)
-	return v.Copy(), reserve(v.Size())
+	return copies.Copy(v), reserve(v.Size())
 }
 
 // totalsAt is at for a caller that needs no buckets. ok is false if there is no value.

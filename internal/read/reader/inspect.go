@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/quorate/quorate/internal/model/labelorder"
 	"github.com/quorate/quorate/internal/model/queryctx"
 	"github.com/quorate/quorate/internal/model/wire"
 )
@@ -54,7 +55,7 @@ func (q *exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher
 // duplicates, because both layers of a shard may have received the same exemplar. The
 // result is sorted by labels.
 func mergeExemplars(all []exemplar.QueryResult) []exemplar.QueryResult {
-	slices.SortStableFunc(all, func(a, b exemplar.QueryResult) int { return labels.Compare(a.SeriesLabels, b.SeriesLabels) })
+	labelorder.Sort(all, func(r *exemplar.QueryResult) labels.Labels { return r.SeriesLabels })
 	merged := all[:0]
 	for _, one := range all {
 		n := len(merged)

@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/tsdbshard/histograms"
 )
 
 // MaxRows is the maximum number of samples in a line. It bounds the memory of an export, and
@@ -129,8 +131,8 @@ func (r *SeriesRuns) AddHistogram(start, at int64, h *histogram.FloatHistogram) 
 	r.addPart(start, at, h.Count, histogramPart{suffix: "_count"})
 	r.addPart(start, at, h.Sum, histogramPart{suffix: "_sum"})
 	if !h.UsesCustomBuckets() {
-		for it := h.AllBucketIterator(); it.Next(); {
-			if b := it.At(); b.Count != 0 {
+		for b := range histograms.Buckets(h) {
+			if b.Count != 0 {
 				r.addPart(start, at, b.Count, histogramPart{"_bucket", "vmrange", b.Lower, b.Upper})
 			}
 		}

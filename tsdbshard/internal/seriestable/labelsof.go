@@ -9,7 +9,12 @@ import (
 
 // LabelsOf decodes canonical labels.
 func LabelsOf(canonical []byte) labels.Labels {
-	var b labels.ScratchBuilder
+	return BuildLabels(new(labels.ScratchBuilder), canonical)
+}
+
+// BuildLabels is LabelsOf with the scratch space of a builder.
+func BuildLabels(b *labels.ScratchBuilder, canonical []byte) labels.Labels {
+	b.Reset()
 	for it := wire.IterLabels(canonical); it.Next(); {
 		b.Add(slab.Text(it.Name()), slab.Text(it.Value()))
 	}

@@ -1,4 +1,4 @@
-package plan
+package labelorder
 
 import (
 	"fmt"
@@ -11,34 +11,38 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func unlimitedTask() *task {
-	return &task{plan: &Plan{query: Query{Take: func(int) error { return nil }}}}
+type row struct {
+	Labels   labels.Labels
+	position int
 }
 
-func TestRowsAreSortedAsPrometheusComparesLabels(t *testing.T) {
+func labelsOf(r *row) labels.Labels { return r.Labels }
+
+func TestSeriesAreSortedAsPrometheusComparesLabelsAndEqualOnesKeepTheirOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for round := range 40 {
 		parts := []string{"", "a", "b", "\x01", "ö", strings.Repeat("a", 300), "\x00"}[:2+round%6]
-		rows := make([]row, rng.IntN(8*minRadixRows))
+		rows := make([]row, rng.IntN(8*minRadixSeries))
 		for i := range rows {
 			b := labels.NewBuilder(labels.EmptyLabels())
 			for _, name := range []string{"a", "aa", "b"} {
 				b.Set(name, parts[rng.IntN(len(parts))]+parts[rng.IntN(len(parts))])
 			}
-			rows[i].Labels = b.Labels()
+			rows[i] = row{b.Labels(), i}
 		}
-		want := slices.SortedFunc(slices.Values(rows), byLabels)
-		require.NoError(t, sortRows(unlimitedTask(), rows))
-		require.Zero(t, slices.CompareFunc(want, rows, byLabels), "round %d", round)
+		want := slices.Clone(rows)
+		slices.SortStableFunc(want, func(a, b row) int { return labels.Compare(a.Labels, b.Labels) })
+		Sort(rows, labelsOf)
+		require.Equal(t, want, rows, "round %d", round)
 	}
 }
 
-func BenchmarkSortRows(b *testing.B) {
+func BenchmarkSort(b *testing.B) {
 	rng, rows := rand.New(rand.NewPCG(1, 1)), make([]row, 4000)
 	for i := range rows {
 		rows[i].Labels = labels.FromStrings("cluster", "prod-1", "namespace", fmt.Sprint("team-", rng.IntN(40)), "pod", fmt.Sprintf("app-7d9f8b6c5-%x", rng.Uint32()))
 	}
 	for b.Loop() {
-		require.NoError(b, sortRows(unlimitedTask(), slices.Clone(rows)))
+		Sort(slices.Clone(rows), labelsOf)
 	}
 }
