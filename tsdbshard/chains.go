@@ -34,8 +34,9 @@ type chainLink struct {
 	mint int64
 }
 
-// find finds the records of at most chainsAtOnce series in a closed range of time.
-func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
+// find finds the records of at most chainsAtOnce series of a view's live memcache in a closed range of time.
+func (c *chains) find(v *View, series []image, mint, maxt int64) {
+	blocks, hasRecords := v.liveChunks, v.liveOldest.beginsBy(maxt)
 	var all [chainsAtOnce]chainLink
 	if c.records[0] == nil { // one allocation serves a short query
 		room := new([chainsAtOnce][8]record.Floats)
@@ -47,7 +48,11 @@ func (c *chains) find(blocks [][]byte, series []image, mint, maxt int64) {
 	links := all[:0]
 	for i := range series {
 		c.records[i], c.histograms[i] = c.records[i][:0], false
-		if row := &series[i].row; row.last != 0 && (row.Rows == 0 || tail.FirstTime(row.tail.From(blocks)) > mint) {
+		row := &series[i].row
+		if !hasRecords {
+			row.last = 0 // in this copy of the row, for all who read it next
+		}
+		if row.last != 0 && (row.Rows == 0 || tail.FirstTime(row.tail.From(blocks)) > mint) {
 			links = append(links, chainLink{series: uint32(i), at: row.last})
 		}
 	}

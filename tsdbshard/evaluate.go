@@ -107,7 +107,7 @@ func (s *scanner) find(refs []uint32, live []image) error {
 			return s.view.files[n].read(err)
 		}
 	}
-	s.chains.find(s.view.liveChunks, live, s.columns.MinTime, s.columns.MaxTime)
+	s.chains.find(s.view, live, s.columns.MinTime, s.columns.MaxTime)
 	return nil
 }
 

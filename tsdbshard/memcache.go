@@ -32,6 +32,7 @@ type memcache struct {
 	bytes  int64 // approximate memory, without the lists of room
 	series int64 // with a tail, and with a stage or a rowExtra; one that had both counts twice
 	dirty  bool
+	oldest oldestRecord
 	// exemplarRefs lists the series with exemplars in this memcache, in the order of
 	// their first one.
 	exemplarRefs []uint32

@@ -48,7 +48,7 @@ func (s openSource) PartsOf(refs []uint32, i int) (_ []part.Part, err error) {
 			}
 		}
 		s.Load(next)
-		s.chains.find(v.liveChunks, s.images, s.columns.MinTime, s.columns.MaxTime) // fills the processor's cache
+		s.chains.find(v, s.images, s.columns.MinTime, s.columns.MaxTime) // fills the processor's cache
 	}
 	if err := s.findOlderParts(refs[i], chain); err != nil {
 		return nil, err

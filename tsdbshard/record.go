@@ -10,8 +10,25 @@ import (
 	"github.com/quorate/quorate/tsdbshard/internal/slab"
 )
 
+// oldestRecord knows when the chunk records of a memcache begin. A chain links backwards, so a scan of an earlier
+// time would walk all of it in vain.
+type oldestRecord struct {
+	time  int64 // ms
+	known bool  // there is a record
+}
+
+func (o *oldestRecord) add(c *chunk.Chunk) {
+	if !o.known || c.MinTime < o.time {
+		*o = oldestRecord{c.MinTime, true}
+	}
+}
+
+// beginsBy reports whether a record has a sample up to a time.
+func (o oldestRecord) beginsBy(maxt int64) bool { return o.known && o.time <= maxt }
+
 // putFloats appends a chunk of floats to the chain that ends at before.
 func (m *memcache) putFloats(before slab.Pos, c *chunk.Chunk) slab.Pos {
+	m.oldest.add(c)
 	times := m.putTimes(c)
 	var buf [1 + 2*record.LinkBytes + binary.MaxVarintLen64]byte
 	head := record.AppendLink(buf[:0], c.Kind, before)
@@ -26,6 +43,7 @@ func (m *memcache) putFloats(before slab.Pos, c *chunk.Chunk) slab.Pos {
 
 // putHistograms appends a chunk of histograms to the chain that ends at before.
 func (m *memcache) putHistograms(before slab.Pos, c chunk.Chunk) slab.Pos {
+	m.oldest.add(&c)
 	var head [1 + record.LinkBytes + record.MaxSpanBytes + binary.MaxVarintLen64]byte
 	b := record.AppendSpan(record.AppendLink(head[:0], c.Kind, before), &c)
 	b = binary.AppendUvarint(b, uint64(len(c.Values)))

@@ -319,12 +319,23 @@ func (p *samplesParts) readShapes() ([]shape, error) {
 	return shapes, c.Finish(ErrDamaged, "shapes of a samples page")
 }
 
-// find returns the position of a row in the page.
+// find returns the position of a row in the page, or of the next one.
 func (p *samplesPage) find(number uint32) (int, bool) {
 	if i := int(number - p.first); p.hasAt(i, number) { // most pages outside stripes have no gaps
 		return i, true
 	}
-	return slices.BinarySearchFunc(p.rows, number, func(r samplesRow, n uint32) int { return cmp.Compare(r.number, n) })
+	at := 0
+	for n := len(p.rows); n > 1; n -= n / 2 { // without a call, or a branch that the processor would have to predict
+		var half int
+		if p.rows[at+n/2].number <= number {
+			half = n / 2
+		}
+		at += half
+	}
+	if p.rows[at].number < number {
+		at++
+	}
+	return at, p.hasAt(at, number)
 }
 
 // hasAt reports whether the row at a position has a number.

@@ -239,7 +239,11 @@ func (r *Reader) addTail(t tail.Tail) {
 	var all [tail.Rows]int64
 	c := &r.columns
 	from, times := len(c.Values), all[:t.Rows]
-	if first := t.First(); t.Odd == 0 && !r.Wants(first, first+int64(t.Step)*int64(t.Rows-1)) {
+	first, last := t.First(), int64(math.MaxInt64)
+	if t.Odd == 0 {
+		last = first + int64(t.Step)*int64(t.Rows-1)
+	}
+	if !r.Wants(first, last) {
 		return
 	}
 	values := slices.Grow(c.Values, tail.Rows)[:from+len(times)]
