@@ -16,6 +16,8 @@ func (e *Evaluator) adding(s stretch, times []int64, values []float64) {
 		e.eachWindow(s, times, values)
 	case f == DeviationOverTime || f == VarianceOverTime:
 		e.bundled(s, times, values, runningSum{})
+	case e.vectors && (f == Derivative || f == PredictLinear): // their three sums pay for lanes even in short windows
+		e.bundled(s, times, values, e.runningSumOf(s, values))
 	default:
 		if running := e.runningSumOf(s, values); running.exact || e.vectors && e.windows.longest() >= fewSamples {
 			e.bundled(s, times, values, running)
