@@ -226,13 +226,6 @@ func (h *histogramSeries) isUsual(first, last int) bool {
 	return ended.rare == h.before[first].rare && ended.mismatched == h.before[first+1].mismatched
 }
 
-// isPlainCounter reports whether some rows are usual, and have no gauge, event or overlap.
-func (h *histogramSeries) isPlainCounter(first, last int) bool {
-	before, began, ended := &h.before[first], &h.before[first+1], &h.before[last+1]
-	return ended.rare+ended.gauges == before.rare+before.gauges &&
-		ended.events+ended.mismatched+ended.overlaps == began.events+began.mismatched+began.overlaps
-}
-
 // scaleOf returns the scale of a row in a result.
 func (h *histogramSeries) scaleOf(row int) histograms.Scale {
 	if h.plan.Bucketless {

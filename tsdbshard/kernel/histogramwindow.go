@@ -188,13 +188,6 @@ func (h *histogramEvaluator) copyAt(step int, copies *histograms.Arena, reserve 
 
 // totalsAt is at for a caller that needs no buckets. ok is false if there is no value.
 func (h *histogramEvaluator) totalsAt(step int) (count, sum float64, ok bool, err error) {
-	// Most request rates are this case. The general way takes a quarter longer (BenchmarkEvaluateHistograms).
-	if h.first, h.last = h.rowsOf(step); h.first < h.last && len(h.scaling) == 0 && h.plan.IsRate() && h.isPlainCounter(h.first, h.last) && !h.startsAt(step) {
-		count, sum, _ = h.table.Totals(h.last)
-		c, s, _ := h.table.Totals(h.first)
-		factor := h.factorAt(step, count-c)
-		return (count - c) * factor, (sum - s) * factor, true, nil
-	}
 	if !h.combine(step) {
 		return 0, 0, false, nil
 	}
