@@ -147,8 +147,8 @@ func applyScalar(e parser.Expr, o withScalar, operand, scalar *node, at steps) *
 	return newNode(o, at, operand, scalar)
 }
 
-// mostPruned is the largest k for which a leaf leaves out what topk cannot select. It sees a few
-// hundred series at a time.
+// mostPruned is the largest k for which a leaf leaves out what topk cannot select. Each worker
+// keeps so many values for each step.
 const mostPruned = 100
 
 func (b builder) aggregation(e *parser.AggregateExpr, at steps) *node {

@@ -92,13 +92,16 @@ func (g *groups) add(to *Row, first int, values []float64) error {
 }
 
 // prune drops the rows that topk or bottomk cannot select.
-func (g *groups) prune(plan *Plan) {
-	if plan.Top == 0 {
+func (g *groups) prune(by *leaders) {
+	if by == nil {
 		return
 	}
+	for i := range g.rows {
+		by.add(&g.rows[i])
+	}
 	kept := 0
-	for i, chosen := range plan.top(g.rows) {
-		if chosen {
+	for i := range g.rows {
+		if by.mayLead(&g.rows[i]) {
 			g.rows[kept], g.members[kept] = g.rows[i], g.members[i]
 			kept++
 		} else {

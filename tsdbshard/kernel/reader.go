@@ -16,7 +16,8 @@ type reader struct {
 	steps     int
 	failed    error
 	room      Room
-	reserved  int // the number of steps for which the evaluator may have scratch space
+	leaders   *leaders // nil unless series are left out for Plan.Top
+	reserved  int      // the number of steps for which the evaluator may have scratch space
 
 	ends     []int64 // of the plan's windows, for a Seeker
 	timeline Timeline
@@ -45,7 +46,11 @@ func (r *run) reader(ctx context.Context) (*reader, error) {
 	if err := r.room.Reserve(bytes); err != nil {
 		return nil, err
 	}
-	added := &reader{storageReaders: storageReaders{run: r}, evaluator: NewEvaluator(ctx, r.plan), steps: steps, room: r.room, reserved: fewSteps, timeline: r.plan.timeline()}
+	leaders, err := newLeaders(r.plan, r.room)
+	if err != nil {
+		return nil, err
+	}
+	added := &reader{leaders: leaders, storageReaders: storageReaders{run: r}, evaluator: NewEvaluator(ctx, r.plan), steps: steps, room: r.room, reserved: fewSteps, timeline: r.plan.timeline()}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.readers = append(r.readers, added)

@@ -149,7 +149,7 @@ func (r *run) read(with *reader, block *groups, from, to int) error {
 	if block.states = with.takeStates(); r.plan.Aggregation != None {
 		return nil
 	}
-	block.prune(r.plan)
+	block.prune(with.leaders)
 	return block.finish(&with.storageReaders, 0, len(block.rows)) // while their labels are in the processor's cache
 }
 
