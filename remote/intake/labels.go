@@ -45,6 +45,9 @@ func appendSorted(to, some, others []byte) []byte {
 // view returns bytes as a string, which is valid until they change.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
+// bytesOf returns the bytes of a string, which must not be changed.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
 // keySeeds are the secrets of a 128-bit hash, so that no sender can choose series that collide.
 type keySeeds struct{ hi, lo maphash.Seed }
 

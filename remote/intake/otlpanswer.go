@@ -1,16 +1,17 @@
 package intake
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"mime"
 	"net/http"
 	"strings"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"google.golang.org/genproto/googleapis/rpc/code"
 	"google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate"
@@ -60,16 +61,37 @@ func (o otlpOutcome) failure() error {
 // write writes the response for a request of which points are stored.
 func (o otlpOutcome) write(w http.ResponseWriter, r *http.Request) {
 	setWarning(w, o.warning)
-	response := pmetricotlp.NewExportResponse()
-	if o.text != "" {
-		response.PartialSuccess().SetRejectedDataPoints(int64(o.refused))
-		response.PartialSuccess().SetErrorMessage(o.text)
-	}
-	media, marshal := jsonType, response.MarshalJSON
+	media, marshal := jsonType, o.marshalJSON
 	if isProtobuf(r) {
-		media, marshal = protobufType, response.MarshalProto
+		media, marshal = protobufType, o.marshalProtobuf
 	}
 	writeMessage(w, http.StatusOK, media, marshal)
+}
+
+// marshalJSON returns an ExportMetricsServiceResponse.
+func (o otlpOutcome) marshalJSON() ([]byte, error) {
+	var response struct {
+		PartialSuccess struct {
+			Rejected int    `json:"rejectedDataPoints,omitzero,string"`
+			Message  string `json:"errorMessage,omitzero"`
+		} `json:"partialSuccess"`
+	}
+	if o.text != "" {
+		response.PartialSuccess.Rejected, response.PartialSuccess.Message = o.refused, strings.ToValidUTF8(o.text, "\uFFFD")
+	}
+	return json.Marshal(response)
+}
+
+// marshalProtobuf returns an ExportMetricsServiceResponse.
+func (o otlpOutcome) marshalProtobuf() ([]byte, error) {
+	var partial []byte
+	if o.text != "" {
+		partial = protowire.AppendString(protowire.AppendTag(partial, 2, protowire.BytesType), o.text)
+		if o.refused > 0 {
+			partial = protowire.AppendVarint(protowire.AppendTag(partial, 1, protowire.VarintType), uint64(o.refused))
+		}
+	}
+	return protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), partial), nil
 }
 
 // RefuseOTLP writes an error in the form that OTLP prescribes, in the encoding of the

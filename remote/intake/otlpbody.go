@@ -17,12 +17,14 @@ import (
 type otlpBuffers struct {
 	decoders
 	body []byte
+	// protobuf is what a body in JSON is converted to.
+	protobuf []byte
 }
 
 // giveBack puts b into a pool, unless an unusually large request has extended it.
 func (b *otlpBuffers) giveBack(to *sync.Pool) {
 	const maxBytes = 8 << 20
-	if cap(b.body) <= maxBytes {
+	if max(cap(b.body), cap(b.protobuf)) <= maxBytes {
 		b.packed.Reset(nil) // which refers to the request
 		to.Put(b)
 	}
@@ -53,7 +55,8 @@ func (o *OTLP) receive(w http.ResponseWriter, r *http.Request, b *otlpBuffers, t
 	// The server watches the connection while the samples are stored.
 	_ = control.SetReadDeadline(time.Time{})
 	if media == jsonType {
-		return otlpFromJSON(b.body, take)
+		b.protobuf, err = otlpFromJSON(b.protobuf, b.body, take)
+		return b.protobuf, err
 	}
 	return b.body, nil
 }

@@ -1,88 +1,259 @@
 package intake
 
 import (
-	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
 
-	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/remote/otlp"
 )
 
-const (
-	// jsonMessageBytes and jsonValueBytes are the approximate memory of a decoded object and of
-	// an element of a list, without their strings.
-	jsonMessageBytes, jsonValueBytes = 256, 32
-	// maxJSONValues is the maximum number of fields and elements of lists in a body.
-	maxJSONValues = 4 * otlp.MaxMessages
-)
+// transcoder converts an export request from JSON to protobuf in one pass, by the table otlpFields.
+type transcoder struct {
+	jsonTokens
 
-// otlpFromJSON converts an export request from JSON to protobuf. take is called for memory before it is used.
-func otlpFromJSON(body []byte, take func(int64) error) ([]byte, error) {
-	messages, values, err := surveyJSON(body)
-	if err != nil {
-		return nil, err
-	}
-	// Decoding and encoding each copy the strings.
-	if err := take(2*int64(len(body)) + jsonMessageBytes*int64(messages) + jsonValueBytes*int64(values)); err != nil {
-		return nil, err
-	}
-	request, size := pmetricotlp.NewExportRequest(), len(body)
-	if bytes.Contains(body, []byte("null")) {
-		if err := take(int64(size)); err != nil {
-			return nil, err
-		}
-		body = withoutNulls(body)
-	}
-	if err := request.UnmarshalJSON(body); err != nil {
-		return nil, quorate.Errorf(quorate.Invalid, "body of %d bytes is no valid ExportMetricsServiceRequest in %s: %w", size, jsonType, err)
-	}
-	return request.MarshalProto()
+	out []byte
+	// reserved is the length up to which out may grow.
+	reserved int
+	// inResource means that the current position is within a Resource.
+	inResource bool
 }
 
-// surveyJSON measures an export request for the decoder, which is recursive and has no limits. It
-// returns an error if something follows the first value, which the decoder would ignore.
-func surveyJSON(body []byte) (messages, values int, err error) {
-	depth := 0
-	for i := 0; i < len(body); i++ {
-		switch body[i] {
-		case '"':
-			i = endOfString(body, i+1)
-		case ',':
-			if values++; values > maxJSONValues {
-				return 0, 0, quorate.Errorf(quorate.TooLarge, "body has more than %d values; send fewer data points in a request", maxJSONValues)
-			}
-		case '{', '[':
-			if depth++; depth > 2*otlp.MaxNesting { // a message in a list
-				return 0, 0, otlp.ErrNesting
-			}
-			fallthrough
-		case 'n': // null may become an empty message
-			if messages++; messages > otlp.MaxMessages {
-				return 0, 0, otlp.ErrMessages
-			}
-		case '}', ']':
-			if depth--; depth > 0 {
-				continue
-			}
-			if rest := bytes.TrimSpace(body[i+1:]); len(rest) > 0 {
-				return 0, 0, quorate.Errorf(quorate.Invalid, "body goes on after the end of its JSON object at byte %d; send each object in a request of its own", i+1)
-			}
-			return messages, values, nil
-		}
+// otlpFromJSON converts an export request from JSON to protobuf, and uses the memory of buffer for that.
+// take is called for memory before it is used.
+func otlpFromJSON(buffer, body []byte, take func(int64) error) ([]byte, error) {
+	t := transcoder{jsonTokens: jsonTokens{text: view(body), take: take}, out: buffer[:0]}
+	if t.peek() != '{' {
+		t.refuse(t.at, "the body must be an object")
+		return t.out, t.err
 	}
-	return 0, 0, errJSONEnd
+	t.object(typeRequest)
+	if strings.TrimSpace(t.text[t.at:]) != "" {
+		t.fail(quorate.Errorf(quorate.Invalid, "body goes on after the end of its JSON object at byte %d; send each object in a request of its own", t.at))
+	}
+	return t.out, t.err
 }
 
-var errJSONEnd = quorate.Errorf(quorate.Invalid, "body is no complete JSON object")
-
-// endOfString returns the position of the quotation mark that ends a string, or the length
-// of the body.
-func endOfString(body []byte, i int) int {
-	for ; i < len(body) && body[i] != '"'; i++ {
-		if body[i] == '\\' {
-			i++
+// object converts the fields of the object at the current position.
+func (t *transcoder) object(of otlpType) {
+	for more := t.enter('}'); more; more = t.more('}') {
+		f := of.field(t.name())
+		switch {
+		case f == nil:
+			t.skip()
+		case t.peek() == 'n' && t.null(): // the field is not set
+		case f.isList:
+			t.list(f)
+		default:
+			t.value(f)
 		}
 	}
-	return min(i, len(body))
+}
+
+// skip reads any value.
+func (t *transcoder) skip() {
+	switch t.peek() {
+	case '{':
+		t.object(typeUnknown)
+	case '[':
+		for more := t.enter(']'); more; more = t.more(']') {
+			t.skip()
+		}
+	case '"':
+		t.quoted()
+	default:
+		if t.null() || t.word("true") || t.word("false") {
+			return
+		}
+		if _, ok := t.float(); !ok {
+			t.refuse(t.at, "a value must stand here")
+		}
+	}
+}
+
+// list converts a list. Numbers are not packed, so that a list that comes twice is joined.
+func (t *transcoder) list(f *otlpField) {
+	if t.peek() != '[' {
+		t.refuse(t.at, f.name+" must be a list")
+		return
+	}
+	isFirst := true
+	for more := t.enter(']'); more; more = t.more(']') {
+		if t.peek() == 'n' && t.null() {
+			t.nullElement(f, isFirst)
+		} else {
+			t.value(f)
+		}
+		isFirst = false
+	}
+}
+
+// nullElement converts a null in a list, which JavaScript also writes for NaN and the infinities.
+// It gets a value where the position of an element matters, and is left out elsewhere.
+func (t *transcoder) nullElement(f *otlpField, isFirst bool) {
+	switch f.name {
+	case "bucketCounts", "values": // a zero, or a message of that length
+		t.tag(f)
+		t.number(f, 0)
+	case "explicitBounds": // they ascend, so the position tells the infinities apart
+		bound := math.NaN()
+		if t.peek() == ']' {
+			bound = math.Inf(1)
+		} else if isFirst {
+			bound = math.Inf(-1)
+		}
+		t.tag(f)
+		t.number(f, math.Float64bits(bound))
+	}
+}
+
+// spareBytes is what a value may be longer in protobuf than in JSON, with the lengths of the messages around it.
+const spareBytes = (2*otlp.MaxNesting + 4) * binary.MaxVarintLen32
+
+// tag begins a value. It makes room for the rest of the text, since the value may be that long.
+func (t *transcoder) tag(f *otlpField) {
+	if need := len(t.out) + len(t.text) - t.at + spareBytes; need > t.reserved {
+		t.reserve(max(need, 2*t.reserved))
+	}
+	t.out = binary.AppendUvarint(t.out, f.tag)
+}
+
+func (t *transcoder) reserve(size int) {
+	if err := t.take(int64(size)); err != nil {
+		t.fail(err)
+		return
+	}
+	t.out, t.reserved = slices.Grow(t.out, size-len(t.out)), size
+}
+
+// value converts a value of a field, or an element of it.
+func (t *transcoder) value(f *otlpField) {
+	t.tag(f)
+	first := t.peek()
+	start, ok := t.at, false
+	switch {
+	case f.of >= typeUnknown:
+		if ok = first == '{'; ok {
+			t.message(f.of)
+		}
+	case f.of <= typeSpanID:
+		ok = first == '"' && t.bytes(f.of, t.quoted())
+	default:
+		var number uint64
+		number, ok = t.readNumber(f.of)
+		t.number(f, number)
+	}
+	if !ok {
+		t.refuse(start, f.name+" needs "+f.of.rule())
+	}
+}
+
+// message converts an object with its length. Most lengths have one byte; the content moves for the others.
+func (t *transcoder) message(of otlpType) {
+	t.out = append(t.out, 0)
+	start := len(t.out)
+	switch {
+	case of == typeResource:
+		t.inResource = true
+		t.object(of)
+		t.inResource = false
+	case of == typeKeyValue && t.inResource:
+		t.object(of)
+		t.moveKeyLast(start)
+	default:
+		t.object(of)
+	}
+	size := uint64(len(t.out) - start)
+	if size < 0x80 {
+		t.out[start-1] = byte(size)
+		return
+	}
+	var scratch [binary.MaxVarintLen64]byte
+	t.out = slices.Replace(t.out, start-1, start, binary.AppendUvarint(scratch[:0], size)...)
+}
+
+// moveKeyLast gives the KeyValue that begins at a position the order of fields that the collector writes. The bytes of
+// a resource's attributes identify the sender of deltas, which must not depend on the order in JSON.
+func (t *transcoder) moveKeyLast(start int) {
+	number, _, size := protowire.ConsumeField(t.out[start:])
+	if number != 1 {
+		return
+	}
+	if start+size == len(t.out) {
+		t.out = append(t.out, 2<<3|byte(protowire.BytesType), 0) // an empty value
+	}
+	fields := t.out[start:]
+	slices.Reverse(fields[:size])
+	slices.Reverse(fields[size:])
+	slices.Reverse(fields)
+}
+
+// bytes appends the bytes that a string stands for, with their length. It reports whether the string is valid.
+func (t *transcoder) bytes(of otlpType, text string) bool {
+	if of == typeString || text == "" {
+		t.out = appendText(t.out, text)
+		return true
+	}
+	start := len(t.out)
+	var err error
+	if of == typeBytes {
+		t.out, err = base64.StdEncoding.AppendDecode(t.out, bytesOf(text))
+	} else {
+		t.out, err = hex.AppendDecode(t.out, bytesOf(text))
+	}
+	size := len(t.out) - start
+	var scratch [binary.MaxVarintLen64]byte
+	t.out = slices.Insert(t.out, start, binary.AppendUvarint(scratch[:0], uint64(size))...)
+	switch {
+	case err != nil:
+		return false
+	case of == typeTraceID:
+		return size == 16
+	case of == typeSpanID:
+		return size == 8
+	}
+	return true
+}
+
+// number appends a number in the wire type of a field.
+func (t *transcoder) number(f *otlpField, bits uint64) {
+	if protowire.Type(f.tag&7) == protowire.Fixed64Type {
+		t.out = binary.LittleEndian.AppendUint64(t.out, bits)
+	} else {
+		t.out = binary.AppendUvarint(t.out, bits)
+	}
+}
+
+// readNumber reads a value that is a number in protobuf, and returns the bits that it has there.
+func (t *transcoder) readNumber(of otlpType) (bits uint64, ok bool) {
+	switch {
+	case of == typeDouble:
+		value, ok := t.float()
+		return math.Float64bits(value), ok
+	case of == typeBool:
+		if t.word("true") {
+			return 1, true
+		}
+		return 0, t.word("false")
+	case of == typeTemporality && t.peek() == '"':
+		number := slices.Index(temporalities, t.quoted())
+		return uint64(number), number >= 0
+	}
+	size, signed := of.wholeRange()
+	if !signed {
+		number, err := strconv.ParseUint(t.digits(), 10, size)
+		return number, err == nil
+	}
+	number, err := strconv.ParseInt(t.digits(), 10, size)
+	if of == typeSint32 {
+		return protowire.EncodeZigZag(number), err == nil
+	}
+	return uint64(number), err == nil
 }

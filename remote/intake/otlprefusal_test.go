@@ -305,9 +305,9 @@ func sendBodiesThatCannotBeRead(t *testing.T) {
 		"nested protobuf":    {exportBody(t, nested(), media), 400, "more than 100 others"},
 		"nested JSON":        {exportBody(t, bytes.Repeat([]byte(`{"a":`), 1<<20), "application/json"), 400, "more than 100 others"},
 		"small messages":     {exportBody(t, bytes.Repeat([]byte{10, 0}, 3<<20), media), 413, "more than 2097152 messages"},
-		"small JSON objects": {exportBody(t, []byte("["+strings.Repeat("{},", 3<<20)), "application/json"), 413, "more than 2097152 messages"},
-		"JSON nulls":         {exportBody(t, []byte("["+strings.Repeat("null,", 3<<20)), "application/json"), 413, "more than 2097152 messages"},
-		"JSON numbers":       {zipped(t, exportBody(t, []byte("["+strings.Repeat("0,", 9<<20)), "application/json")), 413, "more than 8388608 values"},
+		"small JSON objects": {exportBody(t, []byte(`{"x":[`+strings.Repeat("{},", 3<<20)), "application/json"), 413, "more than 2097152 messages"},
+		"JSON nulls":         {exportBody(t, []byte(`{"x":[`+strings.Repeat("null,", 3<<20)), "application/json"), 413, "more than 2097152 messages"},
+		"JSON numbers":       {zipped(t, exportBody(t, []byte(`{"x":[`+strings.Repeat("0,", 9<<20)), "application/json")), 413, "more than 8388608 values"},
 		"a body that ends":   {cut(export(t, m, media)), 413, "16777216 bytes"},
 	} {
 		e := new(otlpEndpoint)
