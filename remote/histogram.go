@@ -3,11 +3,9 @@ package remote
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
-	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 
 	"github.com/quorate/quorate/internal/model/wire"
 )
@@ -18,9 +16,7 @@ const maxPartHistograms = 1 << 19
 
 var errTooManyHistograms = errors.New("too many histograms")
 
-// addHistogram adds a Histogram message of either version. They have the same fields,
-// except that 1.0 has no start timestamp. The generated code decodes it, since a
-// histogram costs as much as a hundred samples in any case.
+// addHistogram adds a Histogram message of either version.
 func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	if err := q.takeLargeRow(&q.paidRows); err != nil {
 		return err
@@ -28,44 +24,38 @@ func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	if len(q.Histograms) >= maxPartHistograms {
 		return errTooManyHistograms
 	}
-	// The generated code allocates 20 times a message's size for its spans.
+	// Decoded, it takes many times its size.
 	if len(message) > q.maxHistogramBytes {
 		return q.refuseHistogram(m, refusedRows, 0, fmt.Errorf("message of %d bytes is over the limit of %d", len(message), q.maxHistogramBytes))
 	}
-	var p writev2.Histogram
-	if err := p.Unmarshal(message); err != nil {
+	p := &q.histogram
+	if !p.parse(message) {
 		return errMalformed
 	}
-	row := wire.RequestHistogram{Timestamp: p.Timestamp}
+	row := wire.RequestHistogram{Timestamp: p.timestamp}
 	if q.version == version2 {
-		row.StartTimestamp = q.storedStart(p.StartTimestamp, p.Timestamp)
-	}
-	if p.ResetHint < writev2.Histogram_RESET_HINT_UNSPECIFIED || p.ResetHint > writev2.Histogram_RESET_HINT_GAUGE {
-		p.ResetHint = writev2.Histogram_RESET_HINT_UNSPECIFIED
+		row.StartTimestamp = q.storedStart(p.start, p.timestamp)
 	}
 	start := len(q.arena)
 	var err error
-	if q.arena, err = appendHistogram(q.arena, &p); err != nil {
-		return q.refuseHistogram(m, refusedRows, p.Timestamp, err)
+	if q.arena, err = p.appendTo(q.arena); err != nil {
+		return q.refuseHistogram(m, refusedRows, p.timestamp, err)
 	}
 	row.Encoded = slices.Clip(q.arena[start:])
 	q.Histograms = append(q.Histograms, row)
 	return nil
 }
 
-// appendHistogram validates a histogram and appends its encoding.
-func appendHistogram(dst []byte, p *writev2.Histogram) ([]byte, error) {
-	if math.IsNaN(p.ZeroThreshold) { // Prometheus finds it valid, but would add it to another for ever
-		p.ZeroThreshold = 0
-	}
-	if p.IsFloatHistogram() {
-		h := p.ToFloatHistogram()
+// appendTo validates the histogram and appends its encoding.
+func (p *sentHistogram) appendTo(dst []byte) ([]byte, error) {
+	if p.isFloat {
+		h := &p.float
 		if err := validate(h, &h.Schema); err != nil {
 			return dst, err
 		}
 		return wire.AppendFloatHistogram(dst, h), nil
 	}
-	h := p.ToIntHistogram()
+	h := &p.integer
 	if err := validate(h, &h.Schema); err != nil {
 		return dst, err
 	}

@@ -107,6 +107,8 @@ type request struct {
 	gathered []byte
 	pairs    []labelPair
 	metadata metadataList
+	// histogram is the one that was parsed last.
+	histogram sentHistogram
 
 	refusals refusals
 	// held is the request's lease of the memory for all requests; nil in tests without
@@ -203,6 +205,7 @@ func (q *request) release() {
 	q.confinement, q.paidBatchRows = nil, 0
 	q.admitted, q.Refused, q.refusals.listing, q.refusals.series = noAccount, nil, false, nil
 	q.refusals.refused, q.refusals.omitted = tally{}, tally{}
+	q.histogram.release()
 	const keepRows, keepBytes = 64 << 10, 1 << 20
 	dropOutsized(&q.Series, keepRows)
 	dropOutsized(&q.Timestamps, keepRows)
