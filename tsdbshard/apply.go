@@ -3,6 +3,7 @@ package tsdbshard
 import (
 	"fmt"
 	"math"
+	"sync"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
@@ -106,7 +107,10 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 		}
 	}
 	batches := s.batches[:len(commands)]
-	s.histograms = decodeHistograms(s.histograms[:0], batches)
+	decoder := histogramDecoders.Get().(*wire.HistogramDecoder)
+	defer histogramDecoders.Put(decoder)
+	defer decoder.Reset()
+	s.histograms = decodeHistograms(s.histograms[:0], batches, decoder)
 	// Keep only the slice: decoded histograms are many times as large as their bytes.
 	defer clear(s.histograms)
 	decoded := s.histograms
@@ -516,12 +520,15 @@ func isCopyOf(identity uint64, encoded []byte, decoded *sample) bool {
 	return false
 }
 
+// histogramDecoders are shared by all shards, so that an idle one holds none. The memcache copies what it keeps of a histogram.
+var histogramDecoders = sync.Pool{New: func() any { return new(wire.HistogramDecoder) }}
+
 // decodeHistograms decodes the histograms of batches, in order. Invalid bytes result in
 // a sample without a histogram.
-func decodeHistograms(dst []sample, batches []wire.Batch) []sample {
+func decodeHistograms(dst []sample, batches []wire.Batch, decoder *wire.HistogramDecoder) []sample {
 	for k := range batches {
 		for _, encoded := range batches[k].Histograms {
-			s, err := decodeHistogram(encoded)
+			s, err := decodeHistogramWith(decoder, encoded)
 			if err != nil {
 				s = sample{}
 			}
@@ -531,8 +538,12 @@ func decodeHistograms(dst []sample, batches []wire.Batch) []sample {
 	return dst
 }
 
-func decodeHistogram(encoded []byte) (s sample, err error) {
-	if s.H, s.FH, err = wire.DecodeHistogram(encoded); err != nil {
+func decodeHistogram(encoded []byte) (sample, error) {
+	return decodeHistogramWith(new(wire.HistogramDecoder), encoded)
+}
+
+func decodeHistogramWith(decoder *wire.HistogramDecoder, encoded []byte) (s sample, err error) {
+	if s.H, s.FH, err = decoder.Decode(encoded); err != nil {
 		return s, err
 	}
 	return s, chunk.CheckHistogram(&s)

@@ -95,6 +95,31 @@ func AppendFloatHistogram(dst []byte, h *histogram.FloatHistogram) []byte {
 // DecodeHistogram decodes the output of AppendHistogram or AppendFloatHistogram.
 // Exactly one of the two histograms is non-nil.
 func DecodeHistogram(b []byte) (*histogram.Histogram, *histogram.FloatHistogram, error) {
+	var d HistogramDecoder
+	return d.Decode(b)
+}
+
+// HistogramDecoder decodes histograms into memory that it uses again after Reset. The zero value is ready to use.
+type HistogramDecoder struct {
+	integers slab[histogram.Histogram]
+	floats   slab[histogram.FloatHistogram]
+	spans    slab[histogram.Span]
+	deltas   slab[int64]
+	numbers  slab[float64]
+}
+
+// Reset makes all decoded histograms invalid. The decoder keeps at most 16 MiB.
+func (d *HistogramDecoder) Reset() {
+	const mostHistograms, mostSpans, mostBuckets = 16 << 10, 128 << 10, 512 << 10
+	d.integers.reset(mostHistograms)
+	d.floats.reset(mostHistograms)
+	d.spans.reset(mostSpans)
+	d.deltas.reset(mostBuckets)
+	d.numbers.reset(mostBuckets)
+}
+
+// Decode is DecodeHistogram for a histogram that is valid until Reset. The caller may change it.
+func (d *HistogramDecoder) Decode(b []byte) (*histogram.Histogram, *histogram.FloatHistogram, error) {
 	r := newReader(b)
 	flags := r.U8()
 	if flags&^byte(histogramKnown) != 0 {
@@ -106,18 +131,20 @@ func DecodeHistogram(b []byte) (*histogram.Histogram, *histogram.FloatHistogram,
 	}
 	hint := histogram.CounterResetHint(flags & histogramHintMask >> histogramHintShift)
 	if flags&histogramFloat != 0 {
-		h := &histogram.FloatHistogram{CounterResetHint: hint, Schema: int32(schema)}
+		h := &d.floats.take(1)[0]
+		h.CounterResetHint, h.Schema = hint, int32(schema)
 		h.ZeroThreshold, h.ZeroCount, h.Count, h.Sum = r.Float(), r.Float(), r.Float(), r.Float()
-		h.PositiveSpans, h.PositiveBuckets = r.spans(), r.floats()
-		h.NegativeSpans, h.NegativeBuckets = r.spans(), r.floats()
-		h.CustomValues = r.custom(flags)
+		h.PositiveSpans, h.PositiveBuckets = r.spans(&d.spans), r.floats(&d.numbers)
+		h.NegativeSpans, h.NegativeBuckets = r.spans(&d.spans), r.floats(&d.numbers)
+		h.CustomValues = r.custom(flags, &d.numbers)
 		return nil, h, r.finish("histogram")
 	}
-	h := &histogram.Histogram{CounterResetHint: hint, Schema: int32(schema)}
+	h := &d.integers.take(1)[0]
+	h.CounterResetHint, h.Schema = hint, int32(schema)
 	h.ZeroThreshold, h.ZeroCount, h.Count, h.Sum = r.Float(), r.Uvarint(), r.Uvarint(), r.Float()
-	h.PositiveSpans, h.PositiveBuckets = r.spans(), r.deltas()
-	h.NegativeSpans, h.NegativeBuckets = r.spans(), r.deltas()
-	h.CustomValues = r.custom(flags)
+	h.PositiveSpans, h.PositiveBuckets = r.spans(&d.spans), r.deltas(&d.deltas)
+	h.NegativeSpans, h.NegativeBuckets = r.spans(&d.spans), r.deltas(&d.deltas)
+	h.CustomValues = r.custom(flags, &d.numbers)
 	return h, nil, r.finish("histogram")
 }
 
@@ -149,12 +176,8 @@ func appendCustom(dst []byte, values []float64) []byte {
 	return appendFloats(dst, values)
 }
 
-func (r *reader) spans() []histogram.Span {
-	n := r.Count(2)
-	if n == 0 {
-		return nil
-	}
-	spans := make([]histogram.Span, n)
+func (r *reader) spans(from *slab[histogram.Span]) []histogram.Span {
+	spans := from.take(r.Count(2))
 	for i := range spans {
 		offset, length := r.Varint(), r.Uvarint()
 		if offset < math.MinInt32 || offset > math.MaxInt32 || length > math.MaxUint32 {
@@ -166,35 +189,36 @@ func (r *reader) spans() []histogram.Span {
 	return spans
 }
 
-func (r *reader) deltas() []int64 {
-	n := r.Count(1)
-	if n == 0 {
-		return nil
-	}
-	deltas := make([]int64, n)
+func (r *reader) deltas(from *slab[int64]) []int64 {
+	deltas := from.take(r.Count(1))
+	b := r.B
 	for i := range deltas {
+		if len(b) > 0 && b[0] < 0x80 { // most are small, and a call would cost more than they do
+			deltas[i] = int64(b[0]>>1) ^ -int64(b[0]&1)
+			b = b[1:]
+			continue
+		}
+		r.B = b
 		deltas[i] = r.Varint()
+		b = r.B
 	}
+	r.B = b
 	return deltas
 }
 
-func (r *reader) floats() []float64 {
-	n := r.Count(8)
-	if n == 0 {
-		return nil
-	}
-	vs := make([]float64, n)
+func (r *reader) floats(from *slab[float64]) []float64 {
+	vs := from.take(r.Count(8))
 	for i := range vs {
 		vs[i] = r.Float()
 	}
 	return vs
 }
 
-func (r *reader) custom(flags byte) []float64 {
+func (r *reader) custom(flags byte, from *slab[float64]) []float64 {
 	if flags&histogramCustom == 0 {
 		return nil
 	}
-	vs := r.floats()
+	vs := r.floats(from)
 	if vs == nil {
 		vs = []float64{}
 	}

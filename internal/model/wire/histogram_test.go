@@ -128,3 +128,23 @@ func FuzzDecodeHistogram(f *testing.F) {
 		}
 	})
 }
+
+func TestADecoderUsesItsMemoryAgain(t *testing.T) {
+	want := &histogram.Histogram{Count: 302, PositiveSpans: []histogram.Span{{Offset: 1, Length: 2}}, PositiveBuckets: []int64{1, 300}}
+	encoded := AppendHistogram(nil, want)
+	var d HistogramDecoder
+	var first, second *histogram.Histogram
+	decode := func() {
+		d.Reset()
+		first, _, _ = d.Decode(encoded)
+		second, _, _ = d.Decode(encoded)
+	}
+	decode()
+	if allocations := testing.AllocsPerRun(3, decode); allocations > 0 {
+		t.Errorf("%v allocations", allocations)
+	}
+	first.PositiveBuckets = append(first.PositiveBuckets, 7)
+	if !second.Equals(want) {
+		t.Errorf("got %v, want %v", second, want)
+	}
+}
