@@ -184,6 +184,9 @@ func readDoubles(into *[]float64, b []byte, size int) (read int) {
 
 // appendSpan appends a BucketSpan message, and reports whether it is well-formed.
 func appendSpan(spans []histogram.Span, b []byte) (_ []histogram.Span, ok bool) {
+	if len(b) == 4 && b[0] == 1<<3|wireVarint && b[2] == 2<<3|wireVarint && b[1]|b[3] < 0x80 { // most are this short
+		return append(spans, histogram.Span{Offset: sint32(uint64(b[1])), Length: uint32(b[3])}), true
+	}
 	var s histogram.Span
 	for len(b) > 0 {
 		f, num, n := nextField(b)
