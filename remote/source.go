@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -150,9 +149,38 @@ func (q *request) canonicalSourceLabels(dst []byte, m span, from *haLabels) ([]b
 	return append(out[:len(dst)], out[len(raw):]...), err
 }
 
+// MetricName implements wire.NameSource.
+func (q *request) MetricName(scratch *[]byte, i int) []byte {
+	if q.source == nil || len(q.extra.pairs) > 0 {
+		return nil
+	}
+	*scratch = q.source.AppendLabels((*scratch)[:0], int(q.messages[i].start)-1)
+	if q.mayChange(*scratch) {
+		return nil
+	}
+	name, _ := findLabel(*scratch, metricName)
+	return name
+}
+
 // mayChange reports whether the tenant's options may change encoded labels.
 func (q *request) mayChange(encoded []byte) bool {
-	return q.options != nil && (q.options.LabelRules != 0 || bytes.Contains(encoded, []byte(q.options.Pairs.ReplicaLabel)))
+	if q.options == nil {
+		return false
+	}
+	_, hasReplica := findLabel(encoded, q.options.Pairs.ReplicaLabel)
+	return hasReplica || q.options.LabelRules != 0
+}
+
+// findLabel returns the value of a name in labels that wire.AppendLabel has encoded.
+func findLabel(encoded []byte, name string) (value []byte, found bool) {
+	for len(encoded) > 0 {
+		var own []byte
+		own, encoded = wire.CutBytes(encoded)
+		if value, encoded = wire.CutBytes(encoded); string(own) == name {
+			return value, true
+		}
+	}
+	return nil, false
 }
 
 // areUsualLabels reports whether encoded labels are canonical, valid and within the limits, with lengths of one

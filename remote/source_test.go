@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/model/writepath"
+	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
 // idSource has a series with an exemplar for each value of the label id. Those named "native" and "invalid" are histograms.
@@ -139,4 +140,22 @@ func TestExtraLabelsAndNewLimitsChangeTheKeysOfASource(t *testing.T) {
 		}
 	}
 	require.Len(t, keys, 4)
+}
+
+func TestANameIsGivenOnlyIfNothingMayChangeIt(t *testing.T) {
+	var pairs limits.Limits
+	pairs.Pairs.ReplicaLabel = "replica"
+	for _, c := range []struct {
+		labels  string
+		options *limits.Limits
+		want    string
+	}{
+		{canonical("A", "b", "__name__", "m"), nil, "m"},
+		{canonical("__name__", "m", "role", "replica"), &pairs, "m"},
+		{canonical("__name__", "m", "replica", "a"), &pairs, ""},
+		{canonical("__name__", "m"), &limits.Limits{LabelRules: 1}, ""},
+	} {
+		q := request{source: emitter{labels: c.labels}, options: c.options, messages: []span{{start: 1}}}
+		require.Equal(t, c.want, string(q.MetricName(new([]byte), 0)))
+	}
 }

@@ -164,6 +164,13 @@ type LabelSource interface {
 	CanonicalLabels(dst []byte, i int) ([]byte, error)
 }
 
+// NameSource is a LabelSource that may know the metric's name of a valid series without parsing and checking its labels.
+type NameSource interface {
+	// MetricName returns the name that series i has in its canonical labels, or nil if only those tell. It is
+	// valid until scratch is used again.
+	MetricName(scratch *[]byte, i int) []byte
+}
+
 // WriteResult counts the rows that a write request stored. Rows that were already
 // stored with identical bits count as stored, so a retry gets the result of the first
 // try.

@@ -84,7 +84,7 @@ func (q *request) meetsStoredSamples(ctx context.Context, r Reader, tenant quora
 	if !ok || slices.ContainsFunc(ends, func(end wire.SeriesEnd) bool { return end.Time > q.oldest }) {
 		return q.hasLaterSamples(ctx, r, tenant)
 	}
-	var canonical []byte
+	var scratch []byte
 	for position, end := range ends {
 		if end.Time <= shifted(q.oldest, -ClockSkew) {
 			continue
@@ -96,15 +96,28 @@ func (q *request) meetsStoredSamples(ctx context.Context, r Reader, tenant quora
 		if own.beginsStale || math.IsNaN(end.Value) {
 			return q.hasLaterSamples(ctx, r, tenant)
 		}
-		var err error
-		if canonical, err = q.in.Labels.CanonicalLabels(canonical[:0], position); err != nil {
+		metric, err := q.metricAt(&scratch, position)
+		if err != nil {
 			return false, err
 		}
-		if isCounterName(metricOf(canonical)) {
+		if isCounterName(metric) {
 			return true, nil
 		}
 	}
 	return false, nil
+}
+
+// metricAt returns the metric's name of a series that has stored samples, so that its labels need no check.
+func (q *request) metricAt(scratch *[]byte, position int) (name []byte, err error) {
+	if names, ok := q.in.Labels.(wire.NameSource); ok {
+		if name = names.MetricName(scratch, position); name != nil {
+			return name, nil
+		}
+	}
+	if *scratch, err = q.in.Labels.CanonicalLabels((*scratch)[:0], position); err != nil {
+		return nil, err
+	}
+	return metricOf(*scratch), nil
 }
 
 // hasLaterSamples reports whether the request's metrics have samples that follow its oldest one, and are neighbours of
