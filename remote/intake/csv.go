@@ -7,6 +7,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -60,9 +61,9 @@ type csvFile struct {
 	// separators are those that the file may have.
 	separators string
 
-	// start has the lines that are held back, with held bytes. begun means that they are translated.
+	// start has the lines that are held back, and held their texts. begun means that they are translated.
 	start []csvLine
-	held  int
+	held  []byte
 	begun bool
 	// skipped is the last line above the data, until something shows that it was no bad row.
 	skipped *csvLine
@@ -77,6 +78,20 @@ type csvLine struct {
 	gap bool
 }
 
+// csvStart is the memory for the start of a file, which the next stream uses again.
+type csvStart struct {
+	lines []csvLine
+	text  []byte
+}
+
+// take returns empty lists. Only a last line of unusual length does not fit.
+func (s *csvStart) take() (lines []csvLine, text []byte) {
+	if s.lines == nil {
+		s.lines, s.text = make([]csvLine, heldLines), make([]byte, heldBytes+heldBytes/16)
+	}
+	return s.lines[:0], s.text[:0]
+}
+
 // doubt is the error of a row that has several readings. It ends the file, since the rows below it
 // may be misread without any error. A doubt in the start of a file also rejects the rows above it,
 // unless they are certain.
@@ -89,13 +104,14 @@ type doubt struct {
 func (t *csvFile) translate() {
 	t.joinLines(func(line []byte, within bool) bool { return openCell(line, within, t.separators) })
 	t.pending = func() { t.begin(false) }
+	t.start, t.held = t.csvStart.take()
 	gap := false
 	for text, more := t.next(); more; text, more = t.next() {
-		if len(bytes.TrimSpace(text)) == 0 {
+		if len(trimCell(view(text))) == 0 {
 			gap = true
 			continue
 		}
-		if !t.reserve(t.held + splitBytes(text, t.separators)) {
+		if !t.reserve(len(t.held) + splitBytes(text, t.separators)) {
 			return
 		}
 		if !t.begun {
@@ -122,9 +138,9 @@ func (t *csvFile) hold(text []byte, gap bool) {
 		t.records.separate()
 		text = first
 	}
-	t.start = append(t.start, csvLine{bytes.Clone(text), t.line, t.arrived, gap})
-	t.held += len(text)
-	if len(t.start) == heldLines || t.held >= heldBytes {
+	t.held = append(t.held, text...)
+	t.start = append(t.start, csvLine{slices.Clip(t.held[len(t.held)-len(text):]), t.line, t.arrived, gap})
+	if len(t.start) == heldLines || len(t.held) >= heldBytes {
 		t.begin(true)
 	}
 }
@@ -186,6 +202,9 @@ func (t *csvFile) begin(complete bool) {
 func (t *csvFile) firstDoubt(rows []csvLine) (line int, _ error) {
 	trial := t.table
 	for _, row := range rows {
+		if trial.isPastDoubt() {
+			break
+		}
 		cells, err := t.splitter.split(row.text, trial.separator)
 		if err != nil {
 			trial.above = rowBad
@@ -253,7 +272,7 @@ func (t *csvFile) headOf(text []byte, cells []string) []byte {
 
 // readRest reads the value and the time of a row after its head.
 func (t *csvFile) readRest(rest []byte) (sample, bool) {
-	if t.table.gap || !t.splitter.splitPlain(view(bytes.TrimSuffix(rest, []byte{'\r'})), byte(t.table.separator)) {
+	if t.table.gap || !t.splitter.splitPlain(view(withoutLast(rest, '\r')), byte(t.table.separator)) {
 		return sample{}, false
 	}
 	return t.table.parseSample(t.splitter.plain)

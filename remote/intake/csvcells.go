@@ -6,6 +6,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"math/bits"
 	"regexp"
 	"strings"
 	"unicode"
@@ -104,10 +105,26 @@ func plainCell(text string, separator byte) (cell string, end int) {
 		}
 		return "", 0
 	}
+	for ; end+8 <= len(text); end += 8 { // as in endOfQuoted
+		w := wordAt(text, end)
+		found := ((w - eachByte*('\r'+1)) | (w ^ eachByte*'"' - eachByte) | (w ^ eachByte*uint64(separator) - eachByte)) &^ w & (eachByte * 0x80)
+		if found != 0 {
+			end += bits.TrailingZeros64(found) / 8
+			return trimCell(text[:end]), end
+		}
+	}
 	for end < len(text) && text[end] != separator && text[end] != '"' && text[end] > '\r' {
 		end++
 	}
-	return strings.TrimSpace(text[:end]), end
+	return trimCell(text[:end]), end
+}
+
+// trimCell is strings.TrimSpace, without a call for a text that ends in visible ASCII on both sides.
+func trimCell(text string) string {
+	if text != "" && int8(text[0]) > ' ' && int8(text[len(text)-1]) > ' ' {
+		return text
+	}
+	return strings.TrimSpace(text)
 }
 
 // canSplit reports whether any of the separators splits a record without an error.

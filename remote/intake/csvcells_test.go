@@ -8,12 +8,15 @@ import (
 
 // FuzzPlainRecord checks that the short way to split a record gives the cells of encoding/csv.
 func FuzzPlainRecord(f *testing.F) {
-	for i, record := range []string{"a\t\t b \t", `"a;b";" c ";;""`, "\"a\nb\"|\u00a0c|", `1,"a""b",2`, `a "b"  c`, "a\r\t\"b"} {
+	for i, record := range []string{"a\t\t b \t", `"a;b";" c ";;""`, "\"a\nb\"|\u00a0c|", `1,"a""b",2`, `a "b"  c`, "a\r\t\"b", "a long cell;and 'another' one ;sehr schön"} {
 		f.Add(uint8(i), record)
 	}
 	f.Fuzz(func(t *testing.T, choice uint8, record string) {
 		const separators = usualSeparators + " "
 		separator := separators[int(choice)%len(separators)]
+		if isPlainText(record) == strings.ContainsFunc(record, func(c rune) bool { return c > 0x7f || c == '\'' }) {
+			t.Errorf("%q is plain text: %v", record, isPlainText(record))
+		}
 		s := newCSVSplitter()
 		if strings.TrimSpace(record) == "" || !s.splitPlain(record, separator) {
 			return

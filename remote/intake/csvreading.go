@@ -28,7 +28,8 @@ type csvReading struct {
 	narrowest int
 }
 
-func (r *csvReading) read(start []csvLine, splitter *csvSplitter) {
+// read reads the start of a file. isOnly means that there is no other reading, for which its lines would be compared.
+func (r *csvReading) read(start []csvLine, splitter *csvSplitter, isOnly bool) {
 	ended := false // by a second header
 	for at, line := range start {
 		cells, _ := splitter.split(line.text, r.separator) // a line without cells is short
@@ -51,7 +52,15 @@ func (r *csvReading) read(start []csvLine, splitter *csvSplitter) {
 		if isTitle := kind == rowShort || kind == rowEmpty; isTitle && r.header == nil && r.firstRow == at && !hasDigit(string(line.text)) {
 			r.firstRow++
 		}
+		if isOnly && r.isSettled() {
+			return
+		}
 	}
+}
+
+// isSettled reports whether further lines cannot change how the file is read with this separator.
+func (r *csvReading) isSettled() bool {
+	return r.format.timed && r.hasNumbers && r.mark != 0 && r.narrowest == len(r.format.columns)
 }
 
 // noteHeader takes a row of words above the data. The one with the most names from the format is

@@ -17,12 +17,13 @@ type csvReadings []*csvReading
 // readingsOf reads the start of a file with each separator that it has, or else with the last.
 func readingsOf(start []csvLine, separators string, format *csvFormat, splitter *csvSplitter) (all csvReadings) {
 	for i, separator := range separators {
-		occurs := slices.ContainsFunc(start, func(l csvLine) bool { return bytes.ContainsRune(l.text, separator) })
+		occurs := slices.ContainsFunc(start, func(l csvLine) bool { return bytes.IndexByte(l.text, byte(separator)) >= 0 })
 		if occurs || len(all) == 0 && i == len(separators)-1 {
-			r := &csvReading{format: format, separator: separator, headerAt: -1, firstData: -1, narrowest: maxLine}
-			r.read(start, splitter)
-			all = append(all, r)
+			all = append(all, &csvReading{format: format, separator: separator, headerAt: -1, firstData: -1, narrowest: maxLine})
 		}
+	}
+	for _, r := range all {
+		r.read(start, splitter, len(all) == 1)
 	}
 	return all
 }

@@ -59,6 +59,10 @@ func (t *csvTable) begin(r *csvReading) error {
 	return t.format.checkOrder(t.header)
 }
 
+// isPastDoubt reports whether no further row can raise a doubt about the rows above it. Such doubts
+// are about the decimal mark, or about a header in a file without times.
+func (t *csvTable) isPastDoubt() bool { return t.format.timed && t.numbers.mark == '.' }
+
 // read sets row from the next cells. The error is a doubt if no later row may be read.
 func (t *csvTable) read(cells []string) error {
 	t.row.name, t.row.labels, t.row.samples = "", t.row.labels[:0], t.row.samples[:0]
@@ -227,17 +231,25 @@ func (t *csvTable) text(cell string) (string, error) {
 
 // isPlainText reports whether a cell is ASCII without an apostrophe.
 func isPlainText(cell string) bool {
-	for i := range len(cell) {
-		if cell[i] >= utf8.RuneSelf || cell[i] == '\'' {
-			return false
+	if len(cell) < 8 {
+		for i := range len(cell) {
+			if cell[i] >= utf8.RuneSelf || cell[i] == '\'' {
+				return false
+			}
 		}
+		return true
 	}
-	return true
+	var found uint64
+	for at := 0; at < len(cell); at += 8 {
+		w := wordAt(cell, min(at, len(cell)-8))
+		found |= w | (w ^ eachByte*'\'' - eachByte)
+	}
+	return found&(eachByte*0x80) == 0
 }
 
 // bare returns a value or a time without spaces, and without the apostrophe that guards a sign.
 func bare(cell string) string {
-	if cell = strings.TrimSpace(cell); strings.HasPrefix(cell, "'") {
+	if cell = trimCell(cell); byteAt(cell, 0) == '\'' {
 		return sampletext.ParseCell(cell)
 	}
 	return cell

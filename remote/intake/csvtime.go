@@ -44,12 +44,16 @@ func parseSeconds(cell string) (int64, error) {
 
 // parseUnix reads a Unix time in a unit of which a millisecond has perMilli.
 func parseUnix(cell string, perMilli int64, unit string) (int64, error) {
-	if at, ok := plainWhole(cell); ok {
-		return at / perMilli, checkUnit(at, perMilli, unit)
+	at, ok := plainWhole(cell)
+	if !ok {
+		var err error
+		at, err = strconv.ParseInt(cell, 10, 64)
+		ok = err == nil
 	}
-	at, err := strconv.ParseInt(cell, 10, 64)
 	switch {
-	case err == nil:
+	case ok && perMilli == 1: // a division costs as much as reading the digits
+		return at, checkUnit(at, perMilli, unit)
+	case ok:
 		return at / perMilli, checkUnit(at, perMilli, unit)
 	case strings.Contains(cell, "E+"):
 		return 0, roundedTime(cell, unit)

@@ -102,10 +102,7 @@ func (t *influx) point(line []byte) error {
 		return errors.New("there are no fields after the measurement and its tags")
 	}
 	series, rest := line[:end], bytes.TrimLeft(line[end:], " ")
-	end = indexUnescaped(series, ',')
-	if end < 0 {
-		end = len(series)
-	}
+	end = endOfTag(series)
 	measurement := t.unescape(series[:end], ", ")
 	named, err := t.tags(series[end:], measurement)
 	if err != nil {
@@ -159,13 +156,15 @@ func (t *influx) tags(text, measurement []byte) (named bool, _ error) {
 	hasDatabase := false
 	for len(text) > 0 {
 		text = text[1:]
-		end := indexUnescaped(text, ',')
-		if end < 0 {
-			end = len(text)
+		equal := indexDelimiter(text)
+		end := equal
+		if byteAt(view(text), equal) == '=' {
+			end += endOfTag(text[equal:])
+		} else {
+			equal = -1
 		}
 		tag := text[:end]
 		text = text[end:]
-		equal := indexUnescaped(tag, '=')
 		if equal <= 0 {
 			return false, fmt.Errorf("tag %q is not key=value", tag)
 		}
@@ -201,12 +200,9 @@ func swallows(value []byte) bool {
 func (t *influx) readFields(text []byte) ([]byte, error) {
 	t.fields = t.fields[:0]
 	for {
-		equal := indexUnescaped(text, '=')
-		if equal <= 0 {
-			return nil, fmt.Errorf("field %q is not key=value", shorten(text))
-		}
-		if indexUnescaped(text[:equal], ' ') >= 0 || indexUnescaped(text[:equal], ',') >= 0 {
-			return nil, fmt.Errorf("the key of field %q has a space or a comma; those in names and tags need a backslash before them", shorten(text[:equal]))
+		equal := indexDelimiter(text)
+		if equal == 0 || byteAt(view(text), equal) != '=' {
+			return nil, keyError(text)
 		}
 		key := t.unescape(text[:equal], ",= ")
 		text = text[equal+1:]
@@ -241,6 +237,15 @@ func (t *influx) readFields(text []byte) ([]byte, error) {
 		}
 		text = text[1:]
 	}
+}
+
+// keyError returns the error of a field that does not begin with a key.
+func keyError(field []byte) error {
+	equal := indexUnescaped(field, '=')
+	if equal <= 0 {
+		return fmt.Errorf("field %q is not key=value", shorten(field))
+	}
+	return fmt.Errorf("the key of field %q has a space or a comma; those in names and tags need a backslash before them", shorten(field[:equal]))
 }
 
 // fieldValue returns the number that a value stands for: 1.5, 3i, 3u, true.
@@ -282,8 +287,13 @@ func (t *influx) time(text []byte) (int64, error) {
 	if precision == 0 {
 		precision = precisionOf(at)
 	}
-	if precision < time.Millisecond {
-		return at / int64(time.Millisecond/precision), nil
+	switch precision { //nolint:exhaustive // a division by a constant is far cheaper
+	case time.Nanosecond:
+		return at / 1e6, nil
+	case time.Microsecond:
+		return at / 1e3, nil
+	case time.Millisecond:
+		return at, nil
 	}
 	factor := int64(precision / time.Millisecond)
 	if at > math.MaxInt64/factor || at < math.MinInt64/factor {
@@ -317,6 +327,25 @@ func indexUnescaped(text []byte, character byte) int {
 			return at
 		}
 	}
+}
+
+// indexDelimiter returns the index of the first comma, "=" or space that has no backslash before it, or the length of
+// the text. It is for keys, which are too short to be worth a call for each.
+func indexDelimiter(text []byte) int {
+	for at, c := range text {
+		if c <= '=' && (c == '=' || c == ',' || c == ' ') && (at == 0 || text[at-1] != '\\') {
+			return at
+		}
+	}
+	return len(text)
+}
+
+// endOfTag returns the index of the first comma that has no backslash before it, or the length of the text.
+func endOfTag(text []byte) int {
+	if end := indexUnescaped(text, ','); end >= 0 {
+		return end
+	}
+	return len(text)
 }
 
 // unescape returns a text without the backslashes before these characters.

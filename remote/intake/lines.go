@@ -42,14 +42,15 @@ type lines struct {
 // without an end is only returned at the end of the text, and not if an error has ended it.
 func (l *lines) next() ([]byte, error) {
 	line, err := l.in.ReadSlice('\n')
-	if errors.Is(err, bufio.ErrBufferFull) {
+	if err != nil && errors.Is(err, bufio.ErrBufferFull) {
 		line, err = l.nextLong(line)
 	}
 	switch {
+	case err == nil:
 	case errors.Is(err, errLongLine):
 		l.number++
 		return nil, err
-	case err != nil && (len(line) == 0 || !errors.Is(err, io.EOF)):
+	case len(line) == 0 || !errors.Is(err, io.EOF):
 		return nil, err
 	}
 	l.number++
@@ -58,12 +59,25 @@ func (l *lines) next() ([]byte, error) {
 		return nil, errCarriageReturns
 	}
 	// Files that are joined with cat each begin with a byte order mark.
-	return bytes.TrimSuffix(bytes.TrimPrefix(line, []byte("\ufeff")), []byte{'\n'}), nil
+	if len(line) >= len(byteOrderMark) && string(line[:len(byteOrderMark)]) == byteOrderMark {
+		line = line[len(byteOrderMark):]
+	}
+	return withoutLast(line, '\n'), nil
+}
+
+const byteOrderMark = "\ufeff"
+
+// withoutLast removes a byte from the end of a line, if it is there. Unlike bytes.TrimSuffix, it makes no call.
+func withoutLast(line []byte, last byte) []byte {
+	if n := len(line); n > 0 && line[n-1] == last {
+		return line[:n-1]
+	}
+	return line
 }
 
 // joinsLines reports whether the first line of a text is several that end with CR alone. A comment would hide the others.
 func joinsLines(first []byte, isWholeText bool) bool {
-	first = bytes.TrimSpace(bytes.TrimPrefix(first, []byte("\ufeff")))
+	first = bytes.TrimSpace(bytes.TrimPrefix(first, []byte(byteOrderMark)))
 	if !bytes.ContainsRune(first, '\r') {
 		return false
 	}

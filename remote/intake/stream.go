@@ -40,9 +40,10 @@ const (
 
 // buffers are the memory of a stream that the next one can use.
 type buffers struct {
-	message message // what is not stored yet
-	ahead   [2][]byte
-	lines   *bufio.Reader
+	message  message // what is not stored yet
+	ahead    [2][]byte
+	lines    *bufio.Reader
+	csvStart csvStart
 }
 
 func newBuffers() any {
