@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"fmt"
 	"math"
 	"testing"
 
@@ -48,9 +49,16 @@ func FuzzHistogramFields(f *testing.F) {
 			if uint32(p.ResetHint) > 3 {
 				p.ResetHint = 0
 			}
-			want, valid := refHistogram(p.ToIntHistogram(), p.ToFloatHistogram())
+			if math.IsNaN(p.ZeroThreshold) {
+				p.ZeroThreshold = 0
+			}
+			generated := sentHistogram{isFloat: p.IsFloatHistogram(), float: *p.ToFloatHistogram()}
+			if !generated.isFloat {
+				generated.integer = *p.ToIntHistogram()
+			}
+			want, wantErr := generated.appendTo(nil)
 			got, err := sent.appendTo(nil)
-			require.Equal(t, []any{valid, want, p.Timestamp, p.StartTimestamp}, []any{err == nil, string(got), sent.timestamp, sent.start})
+			require.Equal(t, []any{fmt.Sprint(wantErr), want, p.Timestamp, p.StartTimestamp}, []any{fmt.Sprint(err), got, sent.timestamp, sent.start})
 		}
 	})
 }
