@@ -44,7 +44,7 @@ func otlpFromJSON(buffer, body []byte, take func(int64) error) ([]byte, error) {
 // object converts the fields of the object at the current position.
 func (t *transcoder) object(of otlpType) {
 	for more := t.enter('}'); more; more = t.more('}') {
-		f := of.field(t.name())
+		f := t.field(of)
 		switch {
 		case f == nil:
 			t.skip()
@@ -55,6 +55,22 @@ func (t *transcoder) object(of otlpType) {
 			t.value(f)
 		}
 	}
+}
+
+// field reads the name of a field with its colon. It returns nil if the message has no such field.
+func (t *transcoder) field(of otlpType) *otlpField {
+	fields := otlpFields[of]
+	// Most names are written in the usual way, and are found without a search for their end.
+	if t.peek(); t.at+8 <= len(t.text) {
+		rest, word := t.text[t.at:], wordAt(t.text, t.at)
+		for i := range fields {
+			if f := &fields[i]; word&f.mask == f.word && (len(f.usual) <= 8 || strings.HasPrefix(rest, f.usual)) {
+				t.at += len(f.usual)
+				return f
+			}
+		}
+	}
+	return of.field(t.name())
 }
 
 // skip reads any value.

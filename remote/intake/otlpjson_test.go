@@ -91,7 +91,7 @@ func TestJSONIsReadAsByTheCollector(t *testing.T) {
 
 // misread matches what the collector is no oracle for: null, an empty name, which ends its object,
 // a fraction with many digits, which it rounds twice, a surrogate before another pair, and a number out of range.
-var misread = regexp.MustCompile(`null|""\s*:|[0-9]{10}\.|(?i:(\\ud[89a-f]..){3})|[0-9][eE]\+?[0-9]{3}|[0-9]{20}`)
+var misread = regexp.MustCompile(`null|""\s*:|[0-9]{10}\.|(?i:(\\ud[89a-f]..){3})|[0-9][eE]\+?[0-9]{3}`)
 
 func FuzzOTLPInJSON(f *testing.F) {
 	for seed := range uint64(20) {
@@ -101,6 +101,9 @@ func FuzzOTLPInJSON(f *testing.F) {
 		_, err := otlpFromJSON(nil, body, takeAny)
 		if !json.Valid(bytes.TrimSpace(body)) {
 			require.Error(t, err)
+			return
+		}
+		if err != nil && strings.Contains(err.Error(), "a whole number") { // the collector lets some overflow
 			return
 		}
 		decoded := pmetricotlp.NewExportRequest()

@@ -2,6 +2,7 @@ package intake
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode"
@@ -71,6 +72,9 @@ type otlpField struct {
 	tag             uint64
 	of              otlpType
 	isList          bool
+	// usual is the name in quotes with a colon. word has its first eight bytes, in the bits of mask.
+	usual      string
+	word, mask uint64
 }
 
 func single(number protowire.Number, name string, of otlpType) otlpField {
@@ -81,7 +85,10 @@ func single(number protowire.Number, name string, of otlpType) otlpField {
 		}
 		snake.WriteRune(unicode.ToLower(c))
 	}
-	return otlpField{name: name, snakeName: snake.String(), tag: protowire.EncodeTag(number, of.wireType()), of: of}
+	f := otlpField{name: name, snakeName: snake.String(), tag: protowire.EncodeTag(number, of.wireType()), of: of, usual: `"` + name + `":`}
+	f.mask = math.MaxUint64 >> (8 * max(8-len(f.usual), 0))
+	f.word = wordAt(f.usual+"        ", 0) & f.mask
+	return f
 }
 
 func listOf(number protowire.Number, name string, of otlpType) otlpField {
