@@ -60,7 +60,7 @@ func (b builder) call(c *parser.Call, at steps) *node {
 	case "start_timestamp":
 		return b.timestamp(c.Args[0], kernel.StartTimestamp, in[0], at)
 	case "histogram_quantile":
-		return newNode(histogramQuantile{stepwise{c}}, at, in...)
+		return newNode(histogramQuantile{stepwise: stepwise{c}}, at, in...)
 	case "histogram_quantiles":
 		return newNode(quantilesOf(c, in), at, in...)
 	case "label_replace", "label_join":

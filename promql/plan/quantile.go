@@ -18,7 +18,11 @@ import (
 )
 
 // histogramQuantile is histogram_quantile. It groups the buckets of classic histograms once.
-type histogramQuantile struct{ stepwise }
+type histogramQuantile struct {
+	stepwise
+	// isLater is set after the first quantile of histogram_quantiles, for which Prometheus has repaired the buckets.
+	isLater bool
+}
 
 func (o histogramQuantile) evaluate(ctx context.Context, t *task, in [][]row) ([]row, error) {
 	quantiles, rows := in[0][0].Values, in[1]
@@ -48,7 +52,7 @@ func (o histogramQuantile) evaluate(ctx context.Context, t *task, in [][]row) ([
 				continue
 			}
 			v, forced, _, least, most, difference := upstream.BucketQuantile(quantiles[step], *buckets)
-			if out[step-at.first] = v; forced {
+			if out[step-at.first] = v; forced && !o.isLater {
 				t.annotate(annotations.NewHistogramQuantileForcedMonotonicityInfo("", o.call.Args[1].PositionRange(), t.timeOf(step), least, most, difference))
 			}
 		}
@@ -77,10 +81,13 @@ func quantilesOf(c *parser.Call, in []*node) operator {
 }
 
 func (o histogramQuantiles) evaluate(ctx context.Context, t *task, in [][]row) (all []row, _ error) {
+	if !areRegularBuckets(in[0]) {
+		return stepwise{o.call}.evaluate(ctx, t, in)
+	}
 	var builder labels.Builder
 	for i, q := range in[1:] {
 		call := &parser.Call{Func: parser.Functions["histogram_quantile"], Args: parser.Expressions{o.call.Args[2+i], o.call.Args[0]}}
-		rows, err := histogramQuantile{stepwise{call}}.evaluate(ctx, t, [][]row{q, in[0]})
+		rows, err := histogramQuantile{stepwise{call}, i > 0}.evaluate(ctx, t, [][]row{q, in[0]})
 		if err != nil {
 			return nil, err
 		}
@@ -95,6 +102,27 @@ func (o histogramQuantiles) evaluate(ctx context.Context, t *task, in [][]row) (
 		}
 	}
 	return distinct(ctx, t, all)
+}
+
+// areRegularBuckets reports whether rows have no classic buckets, or only those of one metric, with one spelling of each bound.
+// Otherwise one of Prometheus' quantiles may depend on the one before, since it merges buckets in place.
+func areRegularBuckets(rows []row) bool {
+	if !slices.ContainsFunc(rows, func(r row) bool { return r.Labels.Has(model.BucketLabel) }) {
+		return true
+	}
+	metric, spellings := schema.NewMetadataFromLabels(rows[0].Labels), map[float64]string{}
+	for _, r := range rows {
+		text := r.Labels.Get(model.BucketLabel)
+		bound, err := strconv.ParseFloat(text, 64)
+		if err != nil || math.IsNaN(bound) || schema.NewMetadataFromLabels(r.Labels) != metric {
+			return false
+		}
+		if other, ok := spellings[bound]; ok && other != text {
+			return false
+		}
+		spellings[bound] = text
+	}
+	return !hasHistograms(rows)
 }
 
 // sortBuckets sorts the buckets of a histogram and returns their bounds. It returns nil if a bound is

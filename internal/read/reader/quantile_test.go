@@ -43,7 +43,7 @@ func TestQuantilesEqualPrometheusEngine(t *testing.T) {
 		} {
 			for _, outer := range []string{
 				"histogram_quantile(0.9, %s)", "histogram_quantile(0, %s)", "histogram_quantile(1.5, %s)", "histogram_quantile(NaN, %s)",
-				"sum(histogram_quantile((0.5), %s))", "timestamp(histogram_quantile(0.5, %s))",
+				"sum(histogram_quantile((0.5), %s))", "timestamp(histogram_quantile(0.5, %s))", `histogram_quantiles(%s, "q", 0.3, 0.5, 0.55)`,
 			} {
 				q := query{text: fmt.Sprintf(outer, of), start: At(-1200), end: At(-600), step: 15_000}
 				plain := queryctx.WithoutCache(t.Context())
