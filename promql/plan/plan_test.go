@@ -140,6 +140,16 @@ func TestOfEqualValuesAPrunedLeafKeepsTheFirst(t *testing.T) {
 	require.Equal(t, "3 1", got[0].Metric.Get("i")+" "+got[1].Metric.Get("i"))
 }
 
+func TestTheOrderOfAPrunedSelectionDoesNotDependOnWhatTheLeafLeftOut(t *testing.T) {
+	f := newFixture(2)
+	f.add(t, `a{i="3"}`, 0, 3, 3)
+	f.add(t, `a{i="2"}`, 0, 2, 2)
+	few, _ := f.run(t, `limitk(1, topk(2, a))`)
+	f.add(t, `a{i="1"}`, 0, 1, 1)
+	many, _ := f.run(t, `limitk(1, topk(2, a))`)
+	require.Equal(t, many.Value, few.Value)
+}
+
 func TestRowsTakeMemoryOnlyForTheirLives(t *testing.T) {
 	const pods, steps = 1000, 10_000
 	f := podsFixture(t, pods, steps, 10)

@@ -43,7 +43,7 @@ func (o selection) evaluate(ctx context.Context, t *task, in [][]row) ([]row, er
 	var out []row
 	var contested [][]row
 	for least := int(slices.Min(ks)); len(groups.members) > 0; groups.members = groups.members[1:] {
-		if rows := groups.members[0]; len(rows) <= least {
+		if rows := groups.members[0]; len(rows) <= least && !o.pruned { // how many a leaf leaves varies, and must not change their order
 			out = append(out, rows...)
 		} else {
 			contested = append(contested, rows)
