@@ -205,10 +205,11 @@ func (t *transcoder) moveKeyLast(start int) {
 	if start+size == len(t.out) {
 		t.out = append(t.out, 2<<3|byte(protowire.BytesType), 0) // an empty value
 	}
+	var short [128]byte
 	fields := t.out[start:]
-	slices.Reverse(fields[:size])
-	slices.Reverse(fields[size:])
-	slices.Reverse(fields)
+	key := append(short[:0], fields[:size]...)
+	copy(fields, fields[size:])
+	copy(fields[len(fields)-size:], key)
 }
 
 // bytes appends the bytes that a string stands for, with their length. It reports whether the string is valid.

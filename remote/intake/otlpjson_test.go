@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -53,7 +55,7 @@ var jsonScalars = map[otlpType][]string{
 	typeUint64:      {`0`, `"300"`, `18446744073709551615`},
 	typeSfixed64:    {`0`, `-1`, `"\u0031"`, `9223372036854775807`},
 	typeFixed64:     {`0`, `"1700000000000000000"`, `18446744073709551615`},
-	typeDouble:      {`0`, `-1.5`, `1E-7`, `"2.5"`, `"NaN"`, `"Infinity"`, `"-Infinity"`},
+	typeDouble:      {`0`, `-0.0`, `0.12345678`, `-1.5`, `1E-7`, `"2.5"`, `"NaN"`, `"Infinity"`, `"-Infinity"`},
 }
 
 // randomJSON returns a value of a type, with fields in any order.
@@ -90,8 +92,9 @@ func TestJSONIsReadAsByTheCollector(t *testing.T) {
 }
 
 // misread matches what the collector is no oracle for: null, an empty name, which ends its object,
-// a fraction with many digits, which it rounds twice, a surrogate before another pair, and a number out of range.
-var misread = regexp.MustCompile(`null|""\s*:|[0-9]{10}\.|(?i:(\\ud[89a-f]..){3})|[0-9][eE]\+?[0-9]{3}`)
+// a fraction with many digits, which it rounds twice, a surrogate before another pair, a number out of range,
+// and the index of a key, which only profiles have.
+var misread = regexp.MustCompile(`null|""\s*:|[0-9]{10}\.|(?i:(\\ud[89a-f]..){3})|[0-9][eE]\+?[0-9]{3}|key_?[sS]trindex`)
 
 func FuzzOTLPInJSON(f *testing.F) {
 	for seed := range uint64(20) {
@@ -140,6 +143,16 @@ func TestErrorsInJSONNameThePositionAndTheRule(t *testing.T) {
 	}
 }
 
+func TestDoublesInJSONAreRoundedOnce(t *testing.T) {
+	for _, text := range []string{"-0", "0.1234567890123456789012", "9007199254740993.0000001", "1e-320", "1.7976931348623157e308", "123456789012345678901234567890"} {
+		want, err := strconv.ParseFloat(text, 64)
+		require.NoError(t, err)
+		got, ok := (&jsonTokens{text: text + "}"}).float()
+		require.True(t, ok, text)
+		require.Equal(t, math.Float64bits(want), math.Float64bits(got), text)
+	}
+}
+
 func TestMemoryForJSONIsTakenBeforeItIsUsed(t *testing.T) {
 	body := []byte(inMetric(`{"histogram":{"dataPoints":[{"bucketCounts":[` + strings.Repeat("0,", 10_000) + `0]}]}}`))
 	var taken int64
@@ -153,8 +166,8 @@ func TestMemoryForJSONIsTakenBeforeItIsUsed(t *testing.T) {
 }
 
 func TestAttributesOfAResourceHaveTheBytesOfTheCollector(t *testing.T) {
-	body := []byte(`{"resourceMetrics":[{"resource":{"attributes":[{"key":"a","value":{"stringValue":"b"}},{"value":{"intValue":0},"key":"c"},
-		{"key":"d"},{"key":"e","value":{"kvlistValue":{"values":[{"key":"f","value":{"boolValue":false}}]}}}]}}]}`)
+	body := []byte(`{"resourceMetrics":[{"resource":{"attributes":[{"key":"a","value":{"stringValue":"b"},"keyStrindex":0},{"value":{"intValue":0},"key":"c"},
+		{"key":"d"},{"key":"` + strings.Repeat("long", 40) + `","value":{"intValue":1}},{"key":"e","value":{"kvlistValue":{"values":[{"key":"f","value":{"boolValue":false}}]}}}]}}]}`)
 	got, err := otlpFromJSON(nil, body, takeAny)
 	require.NoError(t, err)
 	require.Equal(t, normalized(t, got), got)

@@ -159,7 +159,7 @@ var otlpFields = [...][]otlpField{
 		single(2, "timeUnixNano", typeFixed64), single(3, "asDouble", typeDouble), single(4, "spanId", typeSpanID),
 		single(5, "traceId", typeTraceID), single(6, "asInt", typeSfixed64), listOf(7, "filteredAttributes", typeKeyValue),
 	},
-	typeKeyValue: {single(1, "key", typeString), single(2, "value", typeAnyValue), single(3, "keyStrindex", typeInt32)},
+	typeKeyValue: {single(1, "key", typeString), single(2, "value", typeAnyValue)}, // keyStrindex is only for profiles
 	typeAnyValue: {
 		single(1, "stringValue", typeString), single(3, "intValue", typeInt64), single(2, "boolValue", typeBool),
 		single(4, "doubleValue", typeDouble), single(5, "arrayValue", typeArray), single(6, "kvlistValue", typeMap),
