@@ -96,12 +96,12 @@ func (c *coldDays) compare(ctx context.Context, l *lab, b *bucket, local *server
 			return err
 		}
 		b.take()
-		cold, err := turns{most: 1}.medians(ctx, []*server{s}, q.path(q.days, end))
+		cold, err := turns{most: 1}.medians(ctx, []*server{s}, q.path(q.days, end)+uncached)
 		if err != nil {
 			return errors.Join(err, s.explain())
 		}
 		requests, bytes := b.take()
-		warm, err := turns{most: 21}.medians(ctx, []*server{s, local}, q.path(q.days, end))
+		warm, err := turns{most: 21}.medians(ctx, []*server{s, local}, q.path(q.days, end)+uncached)
 		if err != nil {
 			return err
 		}

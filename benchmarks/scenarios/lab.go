@@ -228,7 +228,7 @@ type sealedSet struct {
 
 // query asks an instant query for its one value.
 func (s *server) query(ctx context.Context, expr string, at time.Time) (float64, error) {
-	values := url.Values{"query": {expr}, "time": {strconv.FormatInt(at.Unix(), 10)}, "timeout": {"2m"}}
+	values := url.Values{"query": {expr}, "time": {strconv.FormatInt(at.Unix(), 10)}, "timeout": {"2m"}, "nocache": {"1"}}
 	data, err := dataOf[struct{ Result model.Vector }](s.call(ctx, http.MethodGet, s.http+"/api/v1/query?"+values.Encode(), nil))
 	if err != nil {
 		return 0, err

@@ -32,7 +32,10 @@ type longQuery struct {
 	month, year, realistic float64
 }
 
-const panel = 720 // steps
+const (
+	panel    = 720 // steps
+	uncached = "&nocache=1"
+)
 
 var longQueries = []longQuery{
 	{`sum by(job)(increase(requests_total[$range]))`, 1, 20, 10, 20},
@@ -48,8 +51,6 @@ var longQueries = []longQuery{
 	{`/series?match[]=up`, 1, 1, 1, 1},
 	{`/label/pod/values?`, 1, 1, 1, 1},
 	{`/label/job/values?match[]=up`, 1, 1, 1, 1},
-	{`/series?match[]=up&nocache=1`, 1, 1, 1, 1},
-	{`/label/pod/values?nocache=1`, 1, 1, 1, 1},
 }
 
 // path returns the request of a query over some days before a time.
@@ -63,7 +64,7 @@ func (q longQuery) path(days int, end time.Time) string {
 	if q.text[0] == '/' {
 		return q.text + "&" + url.Values{"start": unix(end.Add(-whole)), "end": unix(end)}.Encode()
 	}
-	values := url.Values{"query": {strings.NewReplacer("$range", seconds(whole), "$window", seconds(step+time.Minute)).Replace(q.text)}, "nocache": {"1"}}
+	values := url.Values{"query": {strings.NewReplacer("$range", seconds(whole), "$window", seconds(step+time.Minute)).Replace(q.text)}}
 	if q.steps == 1 {
 		values["time"] = unix(end)
 		return "/query?" + values.Encode()
@@ -142,11 +143,11 @@ func (m *months) startPeer(ctx context.Context, l *lab) (*server, error) {
 	return s, err
 }
 
-// startLongVictoriaMetrics starts one that keeps two years, and caches no results.
+// startLongVictoriaMetrics starts one that keeps two years.
 func startLongVictoriaMetrics(ctx context.Context, l *lab, binary string) (*server, error) {
 	listen := l.address(0, 2)
 	s, _, err := l.start(ctx, &server{name: "victoriametrics", http: "http://" + listen}, binary, "-httpListenAddr="+listen,
-		"-storageDataPath="+filepath.Join(l.dir, "victoriametrics"), "-retentionPeriod=2y", "-search.disableCache", "-loggerLevel=WARN")
+		"-storageDataPath="+filepath.Join(l.dir, "victoriametrics"), "-retentionPeriod=2y", "-loggerLevel=WARN")
 	return s, err
 }
 
@@ -156,17 +157,21 @@ func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, se
 	if l.baseline != "" {
 		peer = baselineName
 	}
-	l.printf("\n| %s: %d days, %d series at %v | ms: Quorate / %s | times as fast | goal | ending now: ms | times as fast | three nodes: ms |\n|---|---|---|---|---|---|---|\n",
+	l.printf("\n| %s: %d days, %d series at %v | ms: Quorate / %s | times as fast | goal | ending now: ms | times as fast | repeated: ms | times as fast | three nodes: ms |\n|---|---|---|---|---|---|---|---|---|\n",
 		name, d.days, d.pods*podSeries, d.interval, peer)
 	for _, q := range longQueries {
 		if !strings.Contains(q.text, m.Only) {
 			continue
 		}
-		whole, err := asking.medians(ctx, servers, q.path(d.days, end.Truncate(day)))
+		whole, err := asking.medians(ctx, servers, q.path(d.days, end.Truncate(day))+uncached)
 		if err != nil {
 			return err
 		}
-		now, err := asking.medians(ctx, servers[:2], q.path(d.days, end))
+		now, err := asking.medians(ctx, servers[:2], q.path(d.days, end)+uncached)
+		if err != nil {
+			return err
+		}
+		repeated, err := asking.medians(ctx, servers[:2], q.path(d.days, end))
 		if err != nil {
 			return err
 		}
@@ -174,7 +179,12 @@ func (m *months) compare(ctx context.Context, l *lab, name string, d dataset, se
 		if len(whole) > 2 {
 			three = fmt.Sprintf("%.1f", whole[2])
 		}
-		l.printf("| `%s` | %.1f / %.1f | %.2f | %v | %.1f / %.1f | %.2f | %s |\n", q.text, whole[1], whole[0], whole[0]/whole[1], goal, now[1], now[0], now[0]/now[1], three)
+		l.printf("| `%s` | %s | %v | %s | %s | %s |\n", q.text, timesAndRatio(whole), goal, timesAndRatio(now), timesAndRatio(repeated), three)
 	}
 	return nil
+}
+
+// timesAndRatio returns two cells for the times of the peer and of Quorate.
+func timesAndRatio(ms []float64) string {
+	return fmt.Sprintf("%.1f / %.1f | %.2f", ms[1], ms[0], ms[0]/ms[1])
 }
