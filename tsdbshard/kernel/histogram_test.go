@@ -131,3 +131,17 @@ func BenchmarkSumOfHistograms(b *testing.B) {
 		require.NoError(b, err)
 	}
 }
+
+func TestASumCountsNoBucketTwiceInEitherOrder(t *testing.T) {
+	fine := &histogram.FloatHistogram{Count: 13, PositiveSpans: []histogram.Span{{Offset: -1, Length: 2}}, PositiveBuckets: []float64{10, 3}}
+	coarse := &histogram.FloatHistogram{Schema: -1, Count: 1, ZeroCount: 1, ZeroThreshold: 0.5}
+	for _, terms := range [][]*histogram.FloatHistogram{{fine, coarse}, {coarse, fine}} {
+		var sum HistogramSum
+		sum.Add(terms[0])
+		sum.Add(terms[1])
+		got, _, err := sum.Finish(Sum, false)
+		require.NoError(t, err)
+		require.InDelta(t, 11, got.ZeroCount, 0)
+		require.Equal(t, []float64{3}, got.PositiveBuckets)
+	}
+}

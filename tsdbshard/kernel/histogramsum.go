@@ -53,11 +53,25 @@ func (s *HistogramSum) add(other HistogramSum) {
 	}
 	for _, h := range [...]*histogram.FloatHistogram{other.Sum, other.Carry} {
 		if h != nil && !s.Odd && !s.addDense(h) {
-			carry, _, reconciled, err := s.Sum.KahanAdd(h, s.Carry)
+			carry, _, reconciled, err := s.Sum.KahanAdd(s.withZeroBucket(h), s.Carry)
 			s.Carry, s.Reconciled, s.Odd = carry, s.Reconciled || reconciled, err != nil
 		}
 	}
 	s.Sum.CounterResetHint = hint
+}
+
+// withZeroBucket widens the zero bucket of a histogram with a higher schema to that of the sum. Prometheus' addition
+// would count the buckets within it twice, if they become part of a wider bucket that reaches beyond it.
+func (s *HistogramSum) withZeroBucket(h *histogram.FloatHistogram) *histogram.FloatHistogram {
+	if h.Schema <= s.Sum.Schema || h.ZeroThreshold >= s.Sum.ZeroThreshold {
+		return h
+	}
+	empty := histogram.FloatHistogram{Schema: h.Schema, ZeroThreshold: s.Sum.ZeroThreshold}
+	wide, _, _, err := empty.Add(h)
+	if err != nil {
+		return h // the caller's addition fails likewise
+	}
+	return wide
 }
 
 // isOdd is Odd, a zero threshold of NaN, or a carry with other buckets than the sum. Only another node
