@@ -48,7 +48,8 @@ func (t *transcoder) object(of otlpType) {
 		switch {
 		case f == nil:
 			t.skip()
-		case t.peek() == 'n' && t.null(): // the field is not set
+		case t.peek() == 'n' && t.null():
+			t.nullField(of, f)
 		case f.isList:
 			t.list(f)
 		default:
@@ -108,6 +109,15 @@ func (t *transcoder) list(f *otlpField) {
 			t.value(f)
 		}
 		isFirst = false
+	}
+}
+
+// nullField converts a field that is null, and so not set. The values of a summary would then be 0. They are
+// often NaN, which JavaScript writes as null.
+func (t *transcoder) nullField(of otlpType, f *otlpField) {
+	if of == typeSummaryPoint && f.name == "sum" || of == typeQuantile && f.name == "value" {
+		t.tag(f)
+		t.number(f, math.Float64bits(math.NaN()))
 	}
 }
 

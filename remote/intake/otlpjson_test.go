@@ -143,6 +143,15 @@ func TestErrorsInJSONNameThePositionAndTheRule(t *testing.T) {
 	}
 }
 
+func TestNullIsNaNInASummary(t *testing.T) {
+	const summary = `{"summary":{"dataPoints":[{"sum":%[1]s,"quantileValues":[{"quantile":0.5,"value":%[1]s}]}]}}`
+	want, err := otlpFromJSON(nil, []byte(inMetric(fmt.Sprintf(summary, `"NaN"`))), takeAny)
+	require.NoError(t, err)
+	got, err := otlpFromJSON(nil, []byte(inMetric(fmt.Sprintf(summary, "null"))), takeAny)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
 func TestDoublesInJSONAreRoundedOnce(t *testing.T) {
 	for _, text := range []string{"-0", "0.1234567890123456789012", "9007199254740993.0000001", "1e-320", "1.7976931348623157e308", "123456789012345678901234567890"} {
 		want, err := strconv.ParseFloat(text, 64)
