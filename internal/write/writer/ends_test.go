@@ -59,7 +59,7 @@ func TestAnEndHasTheNewestValueUnlessADeleteMayHaveLeftALaterOne(t *testing.T) {
 		require.True(t, ok)
 		return ends[0].Value
 	}
-	require.Equal(t, s.Request().Values[0], valueAtTheEnd())
+	require.InDelta(t, s.Request().Values[0], valueAtTheEnd(), 0)
 	r.MustWrite(t, ManySeries(1, At(20))...)
 	r.MustDelete(t, At(20), At(20), Named("m"))
 	r.MustWrite(t, ManySeries(1, At(5))...)
