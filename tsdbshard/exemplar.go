@@ -72,10 +72,18 @@ func (tv *tenantView) EachExemplars(ctx context.Context, start, end int64, match
 	if err != nil {
 		return err
 	}
-	var builder labels.ScratchBuilder
-	for _, ref := range refs {
+	const imagesAtOnce = 256 // writes wait while they are taken
+	var (
+		builder labels.ScratchBuilder
+		images  []image
+		list    []exemplarRow
+	)
+	for i, ref := range refs {
 		if err := ctx.Err(); err != nil {
 			return err
+		}
+		if i%imagesAtOnce == 0 {
+			images = tv.view.liveImages(images[:0], refs[i:min(i+imagesAtOnce, len(refs))])
 		}
 		builder.Reset()
 		tv.view.catalog.AddLabels(&builder, ref)
@@ -84,7 +92,7 @@ func (tv *tenantView) EachExemplars(ctx context.Context, start, end int64, match
 			continue
 		}
 		result := exemplar.QueryResult{SeriesLabels: lset}
-		list, err := tv.view.exemplars(ref)
+		list, err = tv.view.exemplars(list, ref, &images[i%imagesAtOnce])
 		if err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func (v *View) readable(g *part.Gatherer, ref uint32, lost func(error)) *Salvage
 	for _, group := range part.Group(parts) {
 		found.Runs = append(found.Runs, &part.Span{Parts: group})
 	}
-	unflushed, _ := memory.exemplars(ref) // only files fail
+	unflushed, _ := memory.exemplars(nil, ref, &live) // only files fail
 	for _, e := range mergeExemplars(append(exemplars, unflushed...)) {
 		found.Exemplars = append(found.Exemplars, block.Exemplar{T: e.t, Bits: e.bits, Labels: e.labels})
 	}

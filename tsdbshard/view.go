@@ -181,14 +181,14 @@ func (v *View) appendUnflushed(g *part.Gatherer, dst []part.Part, ref uint32, go
 	return live.appendParts(g, dst, v.liveChunks)
 }
 
-// exemplars returns the exemplars of a series in ascending order.
-func (v *View) exemplars(ref uint32) ([]exemplarRow, error) {
+// exemplars returns the exemplars of a series in ascending order, in the memory of scratch.
+func (v *View) exemplars(scratch []exemplarRow, ref uint32, live *image) ([]exemplarRow, error) {
 	gone := v.tombstones.Of(ref)
-	list, err := v.appendFlushedExemplars(nil, ref, gone)
+	list, err := v.appendFlushedExemplars(scratch[:0], ref, gone)
 	if err != nil {
 		return nil, err
 	}
-	return mergeExemplars(v.appendUnflushedExemplars(list, ref, gone, &v.liveImages(nil, []uint32{ref})[0])), nil
+	return mergeExemplars(v.appendUnflushedExemplars(list, ref, gone, live)), nil
 }
 
 func (v *View) appendFlushedExemplars(dst []exemplarRow, ref uint32, gone tombstone.List) (_ []exemplarRow, err error) {
