@@ -110,7 +110,7 @@ func TestTelegrafKeepsWhatItShouldSendAgain(t *testing.T) {
 		status int
 		v1, v2 string
 	}{
-		"bad lines":    {quorate.Invalid, 400, `{"error":"line 1: no; everything else is stored"}`, `{"code":"invalid","message":"line 1: no; everything else is stored"}`},
+		"bad lines":    {quorate.Invalid, 400, `{"error":"line 1: no; no sample is stored"}`, `{"code":"invalid","message":"line 1: no; no sample is stored"}`},
 		"over a rate":  {quorate.Limited, 429, "import: no", `{"code":"limited","message":"no"}`},
 		"no leader":    {quorate.Unavailable, 503, "import: no", `{"code":"unavailable","message":"no"}`},
 		"wrong sender": {quorate.Forbidden, 403, "import: no", `{"code":"forbidden","message":"no"}`},

@@ -88,6 +88,7 @@ type stream struct {
 	// reserved is the memory for what the largest line was translated into.
 	reserved int
 
+	stored   bool // whether a part of a message is
 	refusals int
 	refused  int    // the first line with an error
 	refusal  string // its number and error
@@ -345,6 +346,7 @@ func (s *stream) store() {
 	if err != nil {
 		s.refuseStored(result, err)
 	}
+	s.stored = s.stored || err == nil || result.Floats+result.Histograms > 0
 	s.warning = cmp.Or(s.warning, result.Warning)
 	s.message.reset()
 }
@@ -436,6 +438,8 @@ func (s *stream) end() error {
 		return failure
 	case failure != nil:
 		return fmt.Errorf("%w, except %s", failure, s.countedRefusal())
+	case !s.stored:
+		return quorate.Errorf(quorate.Invalid, "%s; no sample is stored", s.countedRefusal())
 	}
 	return quorate.Errorf(quorate.Invalid, "%s; everything else is stored", s.countedRefusal())
 }
