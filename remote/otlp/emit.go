@@ -166,9 +166,12 @@ func (r *Request) emitClassic(out *floats, m *metric, key wire.SeriesKey) {
 	}
 	key = mixNumber(key, uint64(bucketSeries))
 	exemplars, total, infinity := d.exemplars, uint64(0), math.Inf(1)
-	for i := range min(d.bounds.len(), d.counts.len()) {
+	buckets := min(d.bounds.len(), d.counts.len())
+	for i := range buckets {
 		bound := d.bounds.double(i)
-		if total += d.counts.uint(i); bound == infinity {
+		total += d.counts.uint(i)
+		repeated := i+1 < buckets && d.bounds.double(i+1) == bound
+		if bound == infinity || repeated { // a later bucket has its series
 			continue
 		}
 		out.emit(mixNumber(key, math.Float64bits(bound)), bucketSeries, bound, float64(total))

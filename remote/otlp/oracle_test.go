@@ -38,6 +38,7 @@ import (
 //  5. An invalid key rejects its point with every strategy. In a resource, it is dropped with a warning.
 //  6. An exemplar without a value is dropped. One without a time gets that of its point.
 //  7. With custom buckets, a histogram without buckets gets one, and a last bound of +Inf is dropped.
+//     Without them, buckets in a row with the same bound are merged.
 //  8. target_info has at most about maxTargetInfo samples. A sample may repeat if two resources are encoded
 //     differently but have the same labels.
 //  9. A metric without a type causes a warning and no error, one without points neither. Keys that collide always
@@ -167,6 +168,12 @@ func (o *oracle) prepareCustomBuckets(p pmetric.HistogramDataPoint) bool {
 	bounds, counts := p.ExplicitBounds().AsRaw(), p.BucketCounts().AsRaw()
 	switch n := len(bounds); {
 	case !o.settings.ConvertHistogramsToNHCB:
+		for i := min(n, len(counts)) - 1; i > 0; i-- {
+			if bounds[i-1] == bounds[i] && !math.IsInf(bounds[i], 1) {
+				counts[i] += counts[i-1]
+				bounds, counts = slices.Delete(bounds, i-1, i), slices.Delete(counts, i-1, i)
+			}
+		}
 	case len(counts) == 0 && p.Count() > 0:
 		bounds, counts = nil, []uint64{p.Count()}
 	case n > 0 && math.IsInf(bounds[n-1], 1):

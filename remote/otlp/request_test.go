@@ -184,6 +184,18 @@ func TestCustomBucketsOfValidPointsAreValid(t *testing.T) {
 	}
 }
 
+func TestBucketsWithTheSameBoundAreOneSeries(t *testing.T) {
+	point := message(1, fixed(3, testTime), fixed(4, 10), fixed(6, 3), fixed(6, 4), fixed(6, 3), double(7, 1), double(7, 1))
+	x := mustTranslate(t, Settings{}, requestOf("", metricOf("m", explicitHistogram, cumulativeTemporality, point)))
+	var values []float64
+	for _, s := range x.samples {
+		values = append(values, math.Float64frombits(s.bits))
+	}
+	if want := []float64{10, 7, 10}; !slices.Equal(values, want) {
+		t.Errorf("the count and the buckets are %v, want %v", values, want)
+	}
+}
+
 func TestOnlyAZeroThresholdThatMattersChangesTheStoredOne(t *testing.T) {
 	for sent, want := range map[float64]float64{0: 1e-128, 0x1p-128: 1e-128, -1: 1e-128, 0.001: 0.001} {
 		point := message(1, fixed(3, testTime), fixed(4, 2), fixed(7, 2), double(14, sent))
