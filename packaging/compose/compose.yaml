@@ -6,7 +6,7 @@
 name: quorate
 
 x-quorate: &quorate
-  image: quorate:0.6.0
+  image: quorate:0.7.0
   pull_policy: never   # `make release` builds it, and `docker load` loads it
   cap_drop: [ALL]
 

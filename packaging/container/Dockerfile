@@ -1,11 +1,11 @@
 # An image with the server and no shell. `make release` makes its build context:
 #
-#	docker build -t quorate:0.6.0 bin/packages/container
+#	docker build -t quorate:0.7.0 bin/packages/container
 #
 # tools/packages/image makes the same image without Docker. Change both together.
 FROM scratch
 LABEL org.opencontainers.image.title=Quorate \
-      org.opencontainers.image.version=0.6.0 \
+      org.opencontainers.image.version=0.7.0 \
       org.opencontainers.image.licenses=Apache-2.0
 # Only BuildKit sets it. With Docker's older builder on Arm, add --build-arg TARGETARCH=arm64.
 ARG TARGETARCH

@@ -91,7 +91,7 @@ spec:
             app.kubernetes.io/name: quorate
       containers:
       - name: quorate
-        image: quorate:0.6.0
+        image: quorate:0.7.0
         args:
         - --config.file=/etc/quorate/quorate.yml
         - --node.name=$(POD_NAME)

@@ -13,7 +13,7 @@ replicas:
 images:
 - name: quorate
   newName: quorate   # with your registry: registry.example.com/quorate
-  newTag: 0.6.0
+  newTag: 0.7.0
 configMapGenerator:
 - name: quorate
   files:

@@ -57,7 +57,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: secrets
-        image: quorate:0.6.0
+        image: quorate:0.7.0
         args: [secrets, create, --kubernetes=quorate, tokens, peer-tls]
         resources:
           requests: {cpu: 100m, memory: 128Mi}
