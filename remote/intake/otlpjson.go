@@ -215,11 +215,21 @@ func (t *transcoder) moveKeyLast(start int) {
 	if start+size == len(t.out) {
 		t.out = append(t.out, 2<<3|byte(protowire.BytesType), 0) // an empty value
 	}
+	rotate(t.out[start:], size)
+}
+
+// rotate moves the first n bytes to the end, without allocating.
+func rotate(b []byte, n int) {
 	var short [128]byte
-	fields := t.out[start:]
-	key := append(short[:0], fields[:size]...)
-	copy(fields, fields[size:])
-	copy(fields[len(fields)-size:], key)
+	if n > len(short) { // this is several times as slow
+		slices.Reverse(b[:n])
+		slices.Reverse(b[n:])
+		slices.Reverse(b)
+		return
+	}
+	copy(short[:], b[:n])
+	copy(b, b[n:])
+	copy(b[len(b)-n:], short[:n])
 }
 
 // bytes appends the bytes that a string stands for, with their length. It reports whether the string is valid.

@@ -174,6 +174,20 @@ func TestMemoryForJSONIsTakenBeforeItIsUsed(t *testing.T) {
 	require.ErrorIs(t, err, full)
 }
 
+func TestALongKeyIsMovedInPlace(t *testing.T) {
+	resource := func(fields string) []byte {
+		return []byte(`{"resourceMetrics":[{"resource":{"attributes":[{` + fields + `}]}}]}`)
+	}
+	key, value := `"key":"`+strings.Repeat("key", 100)+`"`, `"value":{"stringValue":"value"}`
+	want, err := otlpFromJSON(nil, resource(value+","+key), takeAny)
+	require.NoError(t, err)
+	body := resource(key + "," + value)
+	out, err := otlpFromJSON(nil, body, takeAny)
+	require.NoError(t, err)
+	require.Equal(t, want, out)
+	require.Zero(t, testing.AllocsPerRun(3, func() { _, _ = otlpFromJSON(out, body, takeAny) }))
+}
+
 func TestAttributesOfAResourceHaveTheBytesOfTheCollector(t *testing.T) {
 	body := []byte(`{"resourceMetrics":[{"resource":{"attributes":[{"key":"a","value":{"stringValue":"b"},"keyStrindex":0},{"value":{"intValue":0},"key":"c"},
 		{"key":"d"},{"key":"` + strings.Repeat("long", 40) + `","value":{"intValue":1}},{"key":"e","value":{"kvlistValue":{"values":[{"key":"f","value":{"boolValue":false}}]}}}]}}]}`)
