@@ -66,7 +66,9 @@ func (e *endpoint) Store(_ context.Context, m writepath.Message) (writepath.Resu
 	if err := e.failures[e.messages]; err != nil {
 		return writepath.Result{Named: -1}, err
 	}
+	result := writepath.Result{Named: -1}
 	for _, series := range request.Timeseries {
+		result.Floats += len(series.Samples)
 		name, text := "", make([]string, 0, len(series.Labels))
 		for _, l := range series.Labels {
 			if l.Name == "__name__" {
@@ -93,7 +95,7 @@ func (e *endpoint) Store(_ context.Context, m writepath.Message) (writepath.Resu
 	for _, m := range request.Metadata {
 		e.metadata = append(e.metadata, fmt.Sprintf("%s %v %q %q", m.MetricFamilyName, m.Type, m.Help, m.Unit))
 	}
-	return writepath.Result{Named: -1}, nil
+	return result, nil
 }
 
 // requestSink is a writepath.Sink that builds a request of remote write.

@@ -88,7 +88,7 @@ type stream struct {
 	// reserved is the memory for what the largest line was translated into.
 	reserved int
 
-	stored   bool // whether a part of a message is
+	stored   bool // whether any sample is
 	refusals int
 	refused  int    // the first line with an error
 	refusal  string // its number and error
@@ -346,7 +346,7 @@ func (s *stream) store() {
 	if err != nil {
 		s.refuseStored(result, err)
 	}
-	s.stored = s.stored || err == nil || result.Floats+result.Histograms > 0
+	s.stored = s.stored || result.Floats+result.Histograms > 0
 	s.warning = cmp.Or(s.warning, result.Warning)
 	s.message.reset()
 }

@@ -40,6 +40,7 @@ func TestPrometheusText(t *testing.T) {
 		"text as OpenMetrics":      {"/", "application/openmetrics-text", "# a comment\nup{a=\"1\", b=\"2\"} 1\n", []string{`up{a="1",b="2"} 1`}, 204, ""},
 		"errors between lines":     {"/", "", "a 1\nb{x=\"1} 2\nc 3\nd x\ne 5 \x00\nf 6", []string{`a{} 1`, `c{} 3`, `f{} 6`}, 400, "import: line 2: "},
 		"many errors":              {"/", "", "a\nb\n", nil, 400, "(the first of 2 errors); no sample is stored"},
+		"only metadata":            {"/", "", "# TYPE a gauge\na x\n", nil, 400, "; no sample is stored"},
 		"indented lines":           {"/", "", "  # TYPE a gauge\n    a 1\n\tb{x=\"y\"} 2\n  # EOF", []string{`a{} 1`, `b{x="y"} 2`}, 204, ""},
 		"spaces between all parts": {"/", "", "a  1\nb {x = \"y\"}2\nc\t3", []string{`a{} 1`, `b{x="y"} 2`, `c{} 3`}, 204, ""},
 		"a given time in seconds":  {"/?timestamp=1767225600", "", "up 1", nil, 400, "must be in milliseconds"},
