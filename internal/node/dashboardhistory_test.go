@@ -47,7 +47,9 @@ type dashboardHistory struct {
 	retention retentionRule
 	// shortenings selects the kind of the next shorter retention.
 	shortenings int
-	notes       []string
+	// cuts counts the cuts, and the cleanings, which may cut too.
+	cuts  int
+	notes []string
 }
 
 // deployment is a single node or a cluster.
@@ -295,23 +297,32 @@ func (h *dashboardHistory) deleteSome() {
 			tenant.stored[i].Samples = slices.Delete(s.Samples, testpromql.FirstFrom(s.Samples, from), testpromql.FirstFrom(s.Samples, to+1))
 		}
 	}
-	h.administer(tenant, "delete_series?"+url.Values{"match[]": {"{" + m.String() + "}"}, "start": {apiTime(from)}, "end": {apiTime(to)}}.Encode())
+	h.administer(tenant, "delete_series?"+url.Values{"match[]": {"{" + m.String() + "}"}, "start": {apiTime(from)}, "end": {apiTime(to)}}.Encode(), false)
 }
 
 func apiTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 
-func (h *dashboardHistory) administer(tenant *writtenTenant, path string) {
+// administer expects a request to succeed. With fewCutsLeft, the limit of cuts may refuse it.
+func (h *dashboardHistory) administer(tenant *writtenTenant, path string, fewCutsLeft bool) {
 	h.onEach(func(n *Node) {
 		status, text := testserver.Retry(h.t, path, func() (int, string) {
-			return n.client().RequestAdmin(h.t, http.MethodPost, "/api/v1/admin/tsdb/"+path, nil, tenantHeader, tenant.name)
+			status, text := n.client().RequestAdmin(h.t, http.MethodPost, "/api/v1/admin/tsdb/"+path, nil, tenantHeader, tenant.name)
+			if fewCutsLeft && strings.Contains(text, "in 24 hours") {
+				h.note("refusal: %s", text)
+				return http.StatusNoContent, ""
+			}
+			return status, text
 		})
 		require.Equal(h.t, http.StatusNoContent, status, text)
 	})
 }
 
+// cleanTombstones must change no answer, also if it is refused. A long history has more cuts than a tenant is sure to get in a day.
 func (h *dashboardHistory) cleanTombstones() {
+	const sureCuts = 3
 	h.note("cleaning of tombstones")
-	h.administer(h.tenants[0], "clean_tombstones")
+	h.administer(h.tenants[0], "clean_tombstones", h.cuts >= sureCuts)
+	h.cuts++
 }
 
 // flush writes the memcaches to blocks, and merges those with their small neighbours.
@@ -353,6 +364,7 @@ func (h *dashboardHistory) setShards() {
 
 // cut ends the current bucket some minutes from now.
 func (h *dashboardHistory) cut() {
+	h.cuts++
 	h.setShards()
 	h.onEach(func(n *Node) {
 		var at int64

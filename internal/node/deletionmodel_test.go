@@ -70,7 +70,7 @@ func TestProtocol19NoWayOfReadingShowsWhatWasDeleted(t *testing.T) {
 		"writes": func() { m.writeSome(m.today) }, "late writes": func() { m.writeSome(m.yesterday()) },
 		"seal": func() { m.seal(m.yesterday()) }, "cleaning": m.clean, "restart": m.restart,
 	}
-	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), testsize.Of(1, 6))
+	names := slices.Repeat(slices.Sorted(maps.Keys(steps)), testsize.Of(1, 5)) // with the last cleaning, a day's six cuts
 	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	for _, name := range append(names, "seal", "late writes", "deletion") { // the last one meets an overlay and its base
 		t.Log(name)
