@@ -40,6 +40,8 @@ for (const [expr, cause] of [
   ['slow_total{pod="b"}', 'slow_total has no value that matches pod="b".'],
   ['slow_total{pdo="a"}', 'slow_total has no label pdo.'],
   ['slow_total > 100', 'the rest of the query leaves none'],
+  ['slow_total > 100 unless maintenance', 'the rest of the query leaves none'],
+  ['absent(maintenance) and slow_total > 100', 'the rest of the query leaves none'],
   ['rate(slow_total[1m])', 'The window [1m] never has the two samples of slow_total'],
 ]) {
   test(`${expr} says why it is empty`, () => visit(browser, addressOf(expr, `&g0.end_input=${step}`), page => page.getByText(cause).waitFor()));
@@ -55,6 +57,23 @@ test('a metric that has ended is found, and leads to its last sample', () => vis
   await button(page, 'Go to that time').click();
   await page.locator('.entries .entry', { hasText: '7' }).waitFor();
 }));
+
+test('a limit on the length of queries does not hide why one is empty', async t => {
+  await send(server, [`retired 7 ${old}`], 'brief');
+  for (const [days, text] of [[30, 'The last one is at'], [2, 'retired has no sample at this time. Choose another time.']]) {
+    await post(server.base + 'api/v1/admin/tenants/limits', new URLSearchParams({ tenant: 'brief', limit: `max_total_query_length=${days}d` }));
+    const longer = `${server.base}api/v1/query_range?query=retired&start=0&end=${days * 86_400 + 3600}&step=1h`;
+    await until('the limit', async () => (await fetch(longer, { headers: { 'X-Scope-OrgID': 'brief' } })).status === 422);
+    const page = await opened(t, browser, server.base + 'ui/query?tenant=brief&g0.expr=retired');
+    await page.getByText(text).waitFor();
+  }
+});
+
+test("the README's sample is on a graph of one day", async t => {
+  await send(server, ['room_celsius{room="2.01"} 21.5'], 'acme');
+  const page = await opened(t, browser, addressOf('room_celsius', '&g0.range_input=1d'));
+  await page.locator('.entries .entry', { hasText: '21.5' }).waitFor();
+});
 
 test('steps that miss a sample are named', () => visit(browser, addressOf('once', '&g0.range_input=1d&g0.step_input=7200'), async page => {
   await page.getByText('The steps of 2h miss the samples of once.').waitFor();
@@ -84,9 +103,11 @@ test('a query over a limit is to be made smaller, not tried again', async t => {
 });
 
 test('a problem leads to the page that explains it', () => visit(browser, server.base + 'ui/', async page => {
-  const data = ['loss/1/labels', 'rules/1'].map(id => ({ id, tenant: 'acme', level: 'attention', what: id, effect: '', todo: '', since: new Date() }));
+  const data = ['loss/1/labels', 'rules/1', 'near/1', 'retention/filters/1'].map(id => ({ id, tenant: 'acme', level: 'attention', what: id, effect: '', todo: '', since: new Date() }));
   await page.route('**/admin/problems*', route => route.fulfill({ json: { status: 'success', data } }));
-  for (const [link, heading] of [['See the ledger', 'Ledger of acme'], ['See the rules', 'There are no rules']]) {
+  for (const [link, heading] of [
+    ['See the ledger', 'Ledger of acme'], ['See the rules', 'There are no rules'], ['Change the limit', 'Limits of acme'], ['See the filters', 'filters of acme'],
+  ]) {
     await page.goto(server.base + 'ui/');
     await page.getByRole('link', { name: link }).click();
     await page.getByRole('heading', { name: heading }).waitFor();

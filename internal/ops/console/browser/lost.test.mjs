@@ -29,13 +29,22 @@ async function filled(t, replicas) {
 
 const counting = node => node.base + 'ui/query?g0.expr=count(up)&g0.tab=1';
 
-test('without a majority, the nearest replica is read on request', async t => {
+async function runNext(page) {
+  await page.locator('.cm-content').fill('sum(up)');
+  await page.getByRole('button', { name: 'Run', exact: true }).click();
+  await page.waitForURL(/expr=sum/);
+}
+
+test('without a majority, the nearest replica is read on request, but not for the next query', async t => {
   const [left, ...lost] = await filled(t, 3);
   await Promise.all(lost.map(node => node.crash()));
   await until('queries to fail', async () => (await fetch(left.base + 'api/v1/query?query=count(up)')).status === 503);
   const page = await opened(t, browser, counting(left));
   await page.getByRole('button', { name: 'Read what the nearest replica has' }).click();
   await page.getByRole('cell', { name: String(series), exact: true }).waitFor();
+  await page.getByText('stale_read').waitFor();
+  await runNext(page);
+  assert.doesNotMatch(page.url(), /stale/);
 });
 
 test('lost shards are left out on request, but not from the next query', async t => {
@@ -46,8 +55,6 @@ test('lost shards are left out on request, but not from the next query', async t
   await page.getByText('partial_answer').waitFor();
   const count = Number(await page.locator('.value').innerText());
   assert.ok(count > 0 && count < series, `${count} series`);
-  await page.locator('.cm-content').fill('sum(up)');
-  await page.getByRole('button', { name: 'Run', exact: true }).click();
-  await page.waitForURL(/expr=sum/);
+  await runNext(page);
   assert.doesNotMatch(page.url(), /partial/);
 });

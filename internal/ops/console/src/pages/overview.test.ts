@@ -90,14 +90,14 @@ test('a problem with a limit leads to the limits of its tenant, or else to its m
 
 test('a problem leads to the page that explains it, if the sender may see that', () => {
   const problems = [
-    ...['rules/1', 'loss/1/labels', 'retention/filters/1'].map(id => ({ ...problem('attention', id), tenant: 'acme' })),
+    ...['rules/1', 'loss/1/labels', 'retention/filters/1', 'retention/rules/1', 'retention/unconfirmed/1'].map(id => ({ ...problem('attention', id), tenant: 'acme' })),
     ...['alerts/own', 'silent/n1/0', 'archive/late', 'certificate/peer/n1'].map(id => problem('attention', id)),
   ];
   const addresses = (...may: string[]) => {
     sender.value = { user: '', may, all_tenants: true, tenants: [], header: 'X-Scope-OrgID' };
     return problems.map(p => linkOf(p)?.address ?? '');
   };
-  assert.deepEqual(addresses('query', 'admin'), ['alerts?tenant=acme', 'tenants?ledger=acme', 'tenants?find=acme', 'alerts', 'cluster?node=n1', 'cluster', '']);
-  assert.deepEqual(addresses('query'), ['alerts?tenant=acme', '', '', 'alerts', '', '', '']);
+  assert.deepEqual(addresses('query', 'admin'), ['alerts?tenant=acme', 'tenants?ledger=acme', 'tenants?filters=acme', 'alerts?tenant=acme', 'tenants?find=acme', 'alerts', 'cluster?node=n1', 'cluster', '']);
+  assert.deepEqual(addresses('query'), ['alerts?tenant=acme', '', '', 'alerts?tenant=acme', '', 'alerts', '', '', '']);
   sender.value = undefined;
 });

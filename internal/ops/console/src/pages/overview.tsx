@@ -89,8 +89,8 @@ interface Button { text: string; address: string }
 /** linkOf leads to the page that explains a problem, if there is one that the sender may see. */
 export function linkOf(problem: Problem): Button | undefined {
   const [kind = ''] = problem.id.split('/');
-  if (/^(rules|rulefiles|alerts)$/.test(kind)) return toSamples('See the rules', 'alerts', problem.tenant);
-  if (problem.tenant) return linkOfTenant(kind, problem.tenant);
+  if (/^(rules|rulefiles|alerts|retention\/rules)(\/|$)/.test(problem.id)) return toSamples('See the rules', 'alerts', problem.tenant);
+  if (problem.tenant) return linkOfTenant(problem.id, problem.tenant);
   return seesCluster() ? linkOfCluster(kind, problem) : undefined;
 }
 
@@ -100,12 +100,13 @@ function toSamples(text: string, page: string, name?: string): Button | undefine
   return { text, address: to(page, name && sender.value.header ? { tenant: name } : {}) };
 }
 
-function linkOfTenant(kind: string, name: string): Button | undefined {
-  if (/^(excess|near|label-set|merge)$/.test(kind)) {
+function linkOfTenant(id: string, name: string): Button | undefined {
+  if (/^(excess|near|label-set|merge)(\/|$)/.test(id)) {
     return mayChange() ? { text: 'Change the limit', address: to('tenants', { limits: name }) } : toSamples('See its metrics', 'metrics', name);
   }
   if (!seesCluster()) return undefined;
-  return kind === 'loss' ? { text: 'See the ledger', address: to('tenants', { ledger: name }) } : { text: 'See the tenant', address: to('tenants', { find: name }) };
+  if (id.startsWith('retention/filters/')) return { text: 'See the filters', address: to('tenants', { filters: name }) };
+  return id.startsWith('loss/') ? { text: 'See the ledger', address: to('tenants', { ledger: name }) } : { text: 'See the tenant', address: to('tenants', { find: name }) };
 }
 
 function linkOfCluster(kind: string, { sets = [], nodes = [] }: Problem): Button | undefined {

@@ -6,7 +6,7 @@ import { Panel } from '../query/panel';
 import { idsOf } from '../query/panels';
 import { loadPlot } from '../query/plot';
 import { Time } from '../query/time';
-import { newPanel, type Panel as Shown, queryOf, type View, viewOf, zoomed } from '../query/view';
+import { newPanel, type Panel as Shown, queryOf, type View, viewOf, withExpr, zoomed } from '../query/view';
 import { tenant } from '../tenant';
 
 export function Query() {
@@ -21,7 +21,7 @@ export function Query() {
   /** typed returns the panels with what is in their fields. Whatever has them run again runs that. */
   const typed = () => view.panels.map((panel, i) => {
     const expr = drafts.current.get(ids[i]!) ?? panel.expr;
-    return expr === panel.expr ? panel : { ...panel, expr, choice: undefined, partial: undefined };
+    return expr === panel.expr ? panel : withExpr(panel, expr);
   });
   const change = (next: Partial<View>, replace = false) => {
     const panels = typed();

@@ -11,7 +11,7 @@ import { mayChange, sender } from '../tenant';
 import { LimitsDialog } from '../tenants/dialog';
 import { Ledger } from '../tenants/ledger';
 import { FiltersDialog, RetentionDialog } from '../tenants/retention';
-import { growth, near, nearestFirst, rejectionsOf, sentence, type TenantUse, used } from '../tenants/use';
+import { growth, growthFactor, near, nearestFirst, rejectionsOf, sentence, type TenantUse, used } from '../tenants/use';
 
 /** few is the number of tenants that need no search. */
 const few = 20;
@@ -44,7 +44,7 @@ function List() {
       <h1>{live.fresh ? sentence(sorted, alone) : 'It is not known whether a limit is near.'}</h1>
       <p class="lead">
         {alone ? 'All samples belong to one tenant. A sender that names another tenant in its header gets series and limits of its own.'
-          : `${many(sorted.length, 'tenant')}. The nearest to a limit come first.`}
+          : `${many(sorted.length, 'tenant')}. Until you sort them, the nearest to a limit come first.`}
       </p>
       <Age of={live} />
       <section>
@@ -73,7 +73,7 @@ function columns(shown: TenantUse[], open: Open): Column<TenantUse>[] {
     { head: 'Tenant', cell: t => <Name of={t} />, sort: t => t.name },
     { head: 'Series', cell: t => <Use value={t.series} limit={t.limits.series} label={`Series of ${t.name}`} />, sort: t => t.series },
     { head: 'Samples/s', cell: t => <Use value={t.samples_per_second} limit={t.limits.samples_per_second} label={`Samples a second of ${t.name}`} />, sort: t => t.samples_per_second },
-    ...grown ? [{ head: 'Series since yesterday', number: true, cell: (t: TenantUse) => <Growth of={t} />, sort: (t: TenantUse) => t.series / (t.series_before || 1) }] : [],
+    ...grown ? [{ head: 'Series since yesterday', number: true, cell: (t: TenantUse) => <Growth of={t} />, sort: growthFactor }] : [],
     { head: 'Rejected', number: true, cell: t => <Refused of={t} />, sort: t => rejectionsOf(t).rate },
     { head: 'Retention', number: true, cell: t => <Retention of={t} open={open} /> },
     { head: 'In files', number: true, cell: t => bytes(t.bytes), sort: t => t.bytes },

@@ -15,6 +15,7 @@ export interface Node {
   offset?: number;
   timestamp?: number | null;
   startOrEnd?: string | null;
+  op?: string;
   func?: { name: string };
   args?: Node[];
   expr?: Node;
@@ -43,9 +44,15 @@ const mostLeaves = 5;
 
 export function leavesOf(node: Node, parent?: Node, below = false): Leaf[] {
   const shifted = below || node.type === 'subquery' || !!node.offset || !!node.startOrEnd || node.timestamp != null;
-  if (!node.matchers) return [node.expr, node.lhs, node.rhs, ...node.args ?? []].flatMap(child => (child ? leavesOf(child, node, shifted) : []));
+  if (!node.matchers) return sourcesOf(node).flatMap(child => (child ? leavesOf(child, node, shifted) : []));
   const needed = /^(i?rate|i?delta|increase|deriv|predict_linear)$/.test(parent?.func?.name ?? '') ? 2 : 1;
   return [{ matchers: node.matchers, window: node.range ?? 0, needed, shifted }];
+}
+
+/** sourcesOf returns the inputs of a node, except those whose series take results away. */
+function sourcesOf({ op, func, expr, lhs, rhs, args = [] }: Node): (Node | undefined)[] {
+  if (op === 'unless') return [lhs];
+  return func?.name.startsWith('absent') ? [] : [expr, lhs, rhs, ...args];
 }
 
 const isName = ({ name, type }: Matcher) => name === '__name__' && type === '=';
@@ -84,7 +91,7 @@ export async function causeOf(leaves: Leaf[], times: number[], probe: Probe): Pr
     if (cause) return cause;
   }
   if (!leaves.length || leaves.length > mostLeaves || leaves.some(leaf => leaf.shifted)) return unexplained;
-  return { text: 'The selectors have samples, but the rest of the query leaves none. A comparison may be false, or the labels of two sides may differ. Run its parts alone.' };
+  return { text: 'There are samples, but the rest of the query leaves none. A comparison may be false, or the labels of two sides may differ. Run its parts alone.' };
 }
 
 async function causeOfLeaf({ matchers, window, needed, shifted }: Leaf, times: number[], probe: Probe): Promise<Cause | undefined> {
@@ -103,11 +110,11 @@ async function causeOfLeaf({ matchers, window, needed, shifted }: Leaf, times: n
   }
   const missed = await lastSample(selector, start, end, probe);
   if (missed) return { text: `The steps of ${promSpan(step)} miss the samples of ${name}. Choose a shorter step or range, or use last_over_time(…[${promSpan(step)}]).`, sample: missed };
-  for (const days of [1, 32, 4000]) { // the fewer, the less is read
-    const sample = await lastSample(selector, now() - days * DAY, now(), probe);
+  for (const days of [1, 7, 32, 4000]) { // the fewer, the less is read
+    const sample = await lastSample(selector, now() - days * DAY, now(), probe).catch(() => undefined); // a limit may refuse so many days
     if (sample) return { text: `${name} has no sample at this time.`, sample };
   }
-  return unexplained;
+  return { text: `${name} has no sample at this time. Choose another time.` };
 }
 
 /** unknownOf says which part of a selector no series has. */

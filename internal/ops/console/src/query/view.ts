@@ -40,6 +40,11 @@ export const refreshes = [5, 15, 30, 60, 300].map(s => s * SECOND);
 
 export const newPanel: Panel = { expr: '', table: false, consistency: '' };
 
+/** withExpr returns a panel with another expression. Stale and partial reads were allowed only for the earlier one. */
+export function withExpr(panel: Panel, expr: string): Panel {
+  return { ...panel, expr, choice: undefined, partial: undefined, consistency: panel.consistency === 'stale' ? '' : panel.consistency };
+}
+
 const usualRange = HOUR;
 const steps = [1, 5, 10, 15, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 21600, 43200, 86400].map(s => s * SECOND);
 /** points is how many values of a series a graph has at most, unless the step is chosen. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ctlOfTenant } from '../commands';
 import { changesOf, rowsOf, textOf } from './limits';
-import { balanceOf, growth, nearestFirst, rejectionsOf, sentence, type TenantUse } from './use';
+import { balanceOf, growth, growthFactor, nearestFirst, rejectionsOf, sentence, type TenantUse } from './use';
 
 const tenant = (name: string, use: Partial<TenantUse> = {}): TenantUse => ({
   id: 1, name, state: 'active', policy: 'default', kept_for: '30d', series: 50, samples_per_second: 1, bytes: 0, limits: { series: 100 }, ...use,
@@ -25,6 +25,7 @@ test('the nearest to a limit come first', () => {
 test('the growth of a day has a sign', () => {
   const texts = [undefined, 0, 50, 49, 20, 82].map(before => growth(tenant('a', { series_before: before })));
   assert.deepEqual(texts, ['', 'new', 'same', '+2 %', '+150 %', '−39 %']);
+  assert.deepEqual([undefined, 100, 50, 25, 0].map(before => growthFactor(tenant('a', { series_before: before }))), [-1, 0.5, 1, 2, Infinity]);
 });
 
 test('only what differs is changed, and the command does the same', () => {

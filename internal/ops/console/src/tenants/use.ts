@@ -67,6 +67,13 @@ export function growth({ series, series_before: before }: TenantUse): string {
   return (percent > 0 ? '+' : '−') + Math.abs(percent).toLocaleString('en-US', { maximumFractionDigits: digits }) + ' %';
 }
 
+/** growthFactor orders what growth says: unknown is the least, and new the most. */
+export function growthFactor({ series, series_before: before }: TenantUse): number {
+  if (before === undefined) return -1;
+  if (before === 0) return series ? Infinity : 1;
+  return series / before;
+}
+
 const reasons: Record<string, string> = {
   ingestion_rate: 'too fast', request_rate: 'too many requests',
   max_global_series_per_user: 'too many series', max_global_series_per_metric: 'too many of a metric',
