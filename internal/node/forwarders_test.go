@@ -65,6 +65,7 @@ func TestProtocol31AForwarderGoesOnWhereItsLastNodeWas(t *testing.T) {
 	write(nodes[1])
 	mirrored("what was there, and what is new")
 	at := slices.IndexFunc(nodes, func(n *Node) bool { return n.member.identity.Node == nodes[0].meta.Client.Map().Forwarders()[0].Node })
+	nodes[0].awaitMetaVoters(t, 3) // a new cluster needs its founder until then
 	if err := nodes[at].Close(); err != nil {
 		t.Fatal(err)
 	}
