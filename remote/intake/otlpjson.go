@@ -221,7 +221,7 @@ func (t *transcoder) moveKeyLast(start int) {
 // rotate moves the first n bytes to the end, without allocating.
 func rotate(b []byte, n int) {
 	var short [128]byte
-	if n > len(short) { // this is several times as slow
+	if n > len(short) { // three reversals need no buffer
 		slices.Reverse(b[:n])
 		slices.Reverse(b[n:])
 		slices.Reverse(b)
