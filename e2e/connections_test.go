@@ -113,9 +113,10 @@ func TestAServerOf256FilesAnswersThroughAFloodOfConnections(t *testing.T) {
 			}
 		})
 	}
-	if status, body := get(t, s.url("/api/v1/query?query=1"), "", nil); status != http.StatusOK {
-		t.Errorf("after the floods a query is answered %d %s", status, body)
-	}
+	// The server answers 503 until it has seen that the last flood's connections are closed.
+	testwait.Until(t, "a query to be answered after the floods", every(100*time.Millisecond, func() error {
+		return probe(t.Context(), s.url("/api/v1/query?query=1"))
+	}))
 }
 
 func probe(ctx context.Context, url string) error {
