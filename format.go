@@ -12,8 +12,8 @@ type Format uint64
 // OldestFormat is the oldest format that this binary reads. NewestFormat is the newest.
 const OldestFormat Format = 1
 
-// OldestRunnableFormat is the oldest format in which a node serves: that of the last release, so that its
-// clusters can be upgraded node by node. A cluster with older data first activates this format or a later one.
+// OldestRunnableFormat is the oldest format in which a node serves. It is at most that of the last release, whose
+// clusters are upgraded node by node. A cluster with older data first activates this format or a later one.
 const OldestRunnableFormat Format = 17
 
 // Versions are the versions that the bytes of a format carry. docs/internals/format has the layouts.
@@ -70,6 +70,8 @@ func (f Format) Versions() Versions {
 		return Versions{Metadata: 21, Entry: 2, Shard: 3, Block: 2}
 	case 19:
 		return Versions{Metadata: 22, Entry: 2, Shard: 4, Block: 2}
+	case 20:
+		return Versions{Metadata: 23, Entry: 2, Shard: 4, Block: 2}
 	}
 	return nextVersions
 }
