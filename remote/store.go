@@ -96,6 +96,7 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	if h.config.Deduplicator != nil && q.options != nil && q.options.Pairs.Enabled {
 		q.claims.servers, q.claims.tenant, q.Withholder = h.servers, tenant, q
 	}
+	q.Guard = q.guard()
 	result, err := h.appendPart(ctx, tenant, q, &q.WriteRequest)
 	result.Add(dropped)
 	if err != nil && kindOf(err) != quorate.Invalid {

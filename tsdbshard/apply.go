@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync"
 
+	"github.com/prometheus/prometheus/model/value"
+
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/hashindex"
 	"github.com/quorate/quorate/internal/model/deltamark"
@@ -105,6 +107,9 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 		if err := s.batches[k].Decode(c); err != nil {
 			return nil, fmt.Errorf("command %d: %w", k, err)
 		}
+		if s.ignoresGuards {
+			s.batches[k].Guard = 0
+		}
 	}
 	batches := s.batches[:len(commands)]
 	decoder := histogramDecoders.Get().(*wire.HistogramDecoder)
@@ -131,7 +136,7 @@ func (s *Shard) applyWrites(index uint64, commands [][]byte) ([]any, error) {
 		}
 		counts.addResult(&w.result)
 		counts.outOfOrder += len(w.result.Late)
-		if whole := w.result.Status != wire.BatchApplied; whole || w.result.Refused > 0 {
+		if whole := w.result.Status != wire.BatchApplied; whole || len(w.refused) > 0 {
 			s.st.refusals.note(refusedPart{index: index, command: k, whole: whole, rows: w.refused})
 		}
 		s.st.liveSamples += uint64(w.result.Floats + w.result.Histograms - w.result.Duplicates)
@@ -341,6 +346,12 @@ func (w *batchWriter) stored(t int64) {
 // floats applies the floats. It looks for runs outside the loop over the rows, which that would slow down.
 func (w *batchWriter) floats() error {
 	b := w.batch
+	if w.hasGuardedMarkers() {
+		return w.eachFloat()
+	}
+	if b.Guard&wire.GuardStarts != 0 && len(b.StartTimestamps) > 0 {
+		return w.startedFloats(0)
+	}
 	from, err := w.overtakenFloats()
 	if err != nil {
 		return err
@@ -430,6 +441,9 @@ func (w *batchWriter) float(i int, ref uint32) (err error) {
 		s.Start = b.StartTimestamps[i]
 	}
 	newest := w.st.table.NewestOf(ref)
+	if w.leaveOutIfDoubtful(wire.SectionFloats, i, &newest, &s, s.Bits == value.StaleNaN) {
+		return nil
+	}
 	switch w.judgeSample(wire.SectionFloats, i, ref, &newest, &s) {
 	case inOrder:
 		w.st.table.SetNewest(ref, &s)
@@ -473,6 +487,9 @@ func (w *batchWriter) histograms() error {
 		}
 		decoded.T, decoded.ST = s.Time, s.Start
 		newest := w.st.table.NewestOf(ref)
+		if w.leaveOutIfDoubtful(wire.SectionHistograms, i, &newest, &s, isHistogramMarker(&decoded)) {
+			continue
+		}
 		if newest.Kind == seriestable.KindHistogram && s.Time == newest.Time && s.Bits != newest.Bits && isCopyOf(newest.Bits, encoded, &decoded) {
 			s.Bits = newest.Bits
 		}

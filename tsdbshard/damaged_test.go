@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/base/durable"
 	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/testing/faultfs"
+	"github.com/quorate/quorate/tsdbshard/internal/manifest"
 )
 
 // Package rescue imports this one, so its tests in rescue_test.go are outside. They get their replicas here.
@@ -136,6 +137,29 @@ func NewReplicaWithADeletion(t *testing.T) *DamagedReplica {
 	require.NoError(t, r.shard.Close())
 	r.log = r.log[1:]
 	return r
+}
+
+// NewReplicaWithAGuard has the sample a10 in a block, and a11 in its log. That one is doubtful without the other.
+func NewReplicaWithAGuard(t *testing.T) *DamagedReplica {
+	t.Helper()
+	r := &DamagedReplica{rig: newRigOn(t, durable.Disk{FS: faultfs.New()}, "/old", openRange(10, 1000)), written: []string{"a10", "a11"}}
+	r.write(&batchOf(1, 1).floatWithStart(letterSeries('a'), 10, 1, 'a').Batch)
+	r.flush()
+	guarded := batchOf(1, 1).floatWithStart(letterSeries('a'), 11, 1, 'a')
+	guarded.Guard = wire.GuardAll
+	require.Equal(t, 1, r.write(&guarded.Batch)[0].Floats)
+	require.NoError(t, r.shard.Close())
+	r.log = r.log[1:]
+	return r
+}
+
+// LoseBlocks removes all blocks.
+func (r *DamagedReplica) LoseBlocks() {
+	m, err := manifest.Decode(r.payload)
+	require.NoError(r.t, err)
+	for i := range m.Files {
+		require.NoError(r.t, r.disk.Remove(filepath.Join(r.dir, m.Files[i].Name())))
+	}
 }
 
 // Remains returns what is left of the replica: its blocks, its manifest with the index, and its log.

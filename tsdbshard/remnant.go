@@ -29,7 +29,7 @@ func (r Remnant) OpenEmpty(m *manifest.Manifest, index uint64) {
 }
 
 // AddBlock adds a block with its metadata. It passes the readable definitions to define, and tells lost about the
-// others. It leaves out the newest samples: they only let Apply refuse what a read drops as well.
+// others. It leaves out the newest samples: except for guards, they only let Apply refuse what a read drops as well.
 func (r Remnant) AddBlock(e *manifest.File, firstRef uint32, define func(ref uint32, id quorate.TenantID, canonical []byte) error, lost func(error)) error {
 	f, err := r.openBlockFile(e, firstRef)
 	if err != nil {
@@ -46,6 +46,10 @@ func (r Remnant) AddBlock(e *manifest.File, firstRef uint32, define func(ref uin
 	}
 	return nil
 }
+
+// IgnoreGuards must be called when newest samples may be missing. A guard could then leave out a sample that
+// the replica has stored. Without guards, those that it has left out are stored too (PROTOCOL 51).
+func (r Remnant) IgnoreGuards() { r.ignoresGuards = true }
 
 // Table returns the shard's series. The caller may define more.
 func (r Remnant) Table() *seriestable.Table { return r.st.table }

@@ -112,3 +112,11 @@ func TestProtocol37RescueAndSalvageAgreeAndNeverMistakeASeries(t *testing.T) {
 func TestProtocol37ADeletionAfterALossIsMatchedAgain(t *testing.T) {
 	require.Equal(t, "a1 b1", lostByRescue(t, tsdbshard.NewReplicaWithADeletion(t)))
 }
+
+func TestProtocol37NoGuardKeepsOutWhatTheReplicaHasStored(t *testing.T) {
+	r := tsdbshard.NewReplicaWithAGuard(t)
+	lost, _ := lostBySalvage(t, r)
+	require.Empty(t, lost)
+	r.LoseBlocks()
+	require.Equal(t, "a10", lostByRescue(t, r))
+}

@@ -27,6 +27,8 @@ type Shard struct {
 
 	// broken is the error that stopped the shard. Only the apply goroutine uses it.
 	broken error
+	// ignoresGuards is set for a Remnant only.
+	ignoresGuards bool
 	// Scratch space of the apply goroutine.
 	decoder    wire.Decoder
 	batches    []wire.Batch

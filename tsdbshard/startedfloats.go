@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/quorate/quorate/internal/model/deltamark"
+	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/tsdbshard/internal/seriestable"
 	"github.com/quorate/quorate/tsdbshard/selection"
 )
@@ -14,12 +16,14 @@ func (w *batchWriter) startedFloats(from int) error {
 	b, table, live := w.batch, w.st.table, w.st.live
 	s := seriestable.Newest{Kind: seriestable.KindFloat}
 	var stored selection.Lifetime // the time of s, once a sample with that time was stored
+	guarded := b.Guard&wire.GuardStarts != 0
 	for i := from; i < len(b.Series); i++ {
 		ref, t := w.ref(b.Series[i]), b.Timestamps[i]
 		known := table.Row(ref)
 		isNewTime := stored == 0 || t != s.Time
 		s.Start = b.StartTimestamps[i]
-		if t <= known.Time || !known.HasFloat(s.Start != 0) || isNewTime && !w.st.bounds.Range.Contains(t) {
+		isUsual := t > known.Time && known.HasFloat(s.Start != 0) && (!isNewTime || w.st.bounds.Range.Contains(t))
+		if !isUsual || guarded && deltamark.IsPlain(s.Start) && s.Start != table.StartOf(ref) {
 			if err := w.float(i, ref); err != nil {
 				return fmt.Errorf("float row %d: %w", i, err)
 			}

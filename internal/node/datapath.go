@@ -38,7 +38,7 @@ func (n *Node) newDataPath(pool *workers.Pool) *dataPath {
 	})
 	d.Writer = writer.New(writer.Config{
 		Router: d.router, Meta: meta, Replicas: n.open, Files: d.Reader, Own: d.Reader, Workers: pool, Now: now, Logger: n.logger, Registerer: registry,
-		RouteCacheBytes: plan.Routes,
+		Samples: d.Reader, RouteCacheBytes: plan.Routes,
 	})
 	d.server = peerread.NewServer(peerread.Config{
 		Router: d.router, Replicas: n.open, Engine: engine, MaxBytes: d.Reader.MaxRemoteBytes, Registerer: registry,

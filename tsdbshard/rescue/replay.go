@@ -38,6 +38,7 @@ func (r *replayer) noteLoss() {
 		r.refs.end = r.shard.Table().Next()
 	}
 	r.afterLoss = true
+	r.shard.IgnoreGuards()
 }
 
 // apply applies the next readable entry. gap means that entries before it are missing.

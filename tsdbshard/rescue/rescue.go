@@ -40,6 +40,9 @@ func New(ctx context.Context, s *Survey, to tsdbshard.Config, times quorate.Time
 	if err := remnant.OpenManifest(ctx, m, s.Index); err != nil {
 		return nil, err
 	}
+	if s.Damage != nil || s.guessed {
+		remnant.IgnoreGuards()
+	}
 	return &Rescue{replayer: replayer{shard: remnant, refs: c.refs, afterLoss: len(c.refs.lost) > 0, guessed: s.guessed}}, nil
 }
 

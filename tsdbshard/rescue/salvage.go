@@ -60,6 +60,9 @@ func (s *Salvage) Load(ctx context.Context, payload []byte, index uint64) (after
 		}
 	}
 	s.shard.OpenEmpty(m, index)
+	if len(m.Files) > 0 || s.guessed { // the newest samples of blocks are not loaded
+		s.shard.IgnoreGuards()
+	}
 	for i := range m.Files {
 		if err := ctx.Err(); err != nil {
 			return 0, err

@@ -39,6 +39,9 @@ func Mark(start int64, by Sender) int64 {
 // IsMarked reports whether a stored start is that of a delta.
 func IsMarked(stored int64) bool { return stored>>tagShift == tag }
 
+// IsPlain reports whether a sample has a start, and that is not marked.
+func IsPlain(stored int64) bool { return stored > 0 }
+
 // Start returns the real start of a sample at a time. That of a delta always lies before the time.
 func Start(stored, time int64) int64 {
 	if !IsMarked(stored) {

@@ -19,7 +19,7 @@ const (
 	NoHistograms Reason = "drop_native_histograms"
 	// Standby is a sample of an HA pair whose series is stored from the other server.
 	Standby Reason = "ha_standby"
-	// OtherScraper is an imported sample at a time that its series has from another scraper.
+	// OtherScraper is an imported sample, or a late stale marker, at a time that its series has from another scraper.
 	OtherScraper Reason = "other_scraper"
 	// Unavailable is a sample for which the sender got a 5xx. It may be stored or not.
 	Unavailable Reason = "unavailable"
@@ -49,6 +49,7 @@ const (
 	OutOfBounds       Reason = "out_of_bounds"
 	Conflict          Reason = "conflict"
 	LateConflict      Reason = "late_conflict"
+	OtherWriter       Reason = "other_writer"
 	NoBucket          Reason = "no_bucket"
 	NoRoom            Reason = "no_room"
 	NoMemory          Reason = "no_memory"

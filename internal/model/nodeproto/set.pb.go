@@ -562,6 +562,8 @@ type BatchResult struct {
 	LateConflict  uint32 `protobuf:"varint,32,opt,name=late_conflict,json=lateConflict,proto3" json:"late_conflict,omitempty"`
 	// Samples of which the leader has not looked that up.
 	Unchecked uint32 `protobuf:"varint,33,opt,name=unchecked,proto3" json:"unchecked,omitempty"`
+	// The samples that the batch's guard has left out, in order. No count has them.
+	Doubtful []uint32 `protobuf:"varint,34,rep,packed,name=doubtful,proto3" json:"doubtful,omitempty"`
 	// The positions of the rows of metadata that the leader has dropped, and the limit that the first exceeds.
 	DroppedMetadata []uint32 `protobuf:"varint,40,rep,packed,name=dropped_metadata,json=droppedMetadata,proto3" json:"dropped_metadata,omitempty"`
 	MetadataLimit   string   `protobuf:"bytes,41,opt,name=metadata_limit,json=metadataLimit,proto3" json:"metadata_limit,omitempty"`
@@ -739,6 +741,13 @@ func (x *BatchResult) GetUnchecked() uint32 {
 	return 0
 }
 
+func (x *BatchResult) GetDoubtful() []uint32 {
+	if x != nil {
+		return x.Doubtful
+	}
+	return nil
+}
+
 func (x *BatchResult) GetDroppedMetadata() []uint32 {
 	if x != nil {
 		return x.DroppedMetadata
@@ -904,7 +913,7 @@ const file_internal_model_nodeproto_set_proto_rawDesc = "" +
 	"\aRefusal\x12,\n" +
 	"\x05error\x18\x01 \x01(\v2\x16.quorate.node.v1.ErrorR\x05error\x12\x1c\n" +
 	"\tretriable\x18\x02 \x01(\bR\tretriable\x12/\n" +
-	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\xf6\x06\n" +
+	"\x06leader\x18\x03 \x01(\v2\x17.quorate.node.v1.NodeIDR\x06leader\"\x92\a\n" +
 	"\vBatchResult\x12;\n" +
 	"\x06status\x18\x01 \x01(\x0e2#.quorate.node.v1.BatchResult.StatusR\x06status\x12%\n" +
 	"\x0ebounds_version\x18\x02 \x01(\x04R\rboundsVersion\x12\x16\n" +
@@ -932,7 +941,8 @@ const file_internal_model_nodeproto_set_proto_rawDesc = "" +
 	"lateCopies\x12%\n" +
 	"\x0elate_conflicts\x18\x1f \x01(\rR\rlateConflicts\x12#\n" +
 	"\rlate_conflict\x18  \x01(\rR\flateConflict\x12\x1c\n" +
-	"\tunchecked\x18! \x01(\rR\tunchecked\x12)\n" +
+	"\tunchecked\x18! \x01(\rR\tunchecked\x12\x1a\n" +
+	"\bdoubtful\x18\" \x03(\rR\bdoubtful\x12)\n" +
 	"\x10dropped_metadata\x18( \x03(\rR\x0fdroppedMetadata\x12%\n" +
 	"\x0emetadata_limit\x18) \x01(\tR\rmetadataLimit\"e\n" +
 	"\x06Status\x12\v\n" +

@@ -44,8 +44,11 @@ const (
 	SectionMetadata   Section = 4
 )
 
-// sectionCheck is the number of the last section. It has a RefCheck instead of rows.
-const sectionCheck = 5
+// The last sections have a RefCheck and a Guard instead of rows.
+const (
+	sectionCheck = 5
+	sectionGuard = 6
+)
 
 // Batch contains the rows that one request of one tenant writes to one ReplicaSet. It
 // is the unit that the writer sends, a log entry contains and Apply validates. All
@@ -79,6 +82,8 @@ type Batch struct {
 	// only if Checked is set. Batches in logs from before format 5 have none.
 	Check   RefCheck
 	Checked bool
+	// Guard must be 0 before GuardFormat.
+	Guard Guard
 
 	renamed []RowSeries // scratch space of UseRefs
 }
@@ -93,7 +98,7 @@ func (b *Batch) Reset(tenant quorate.TenantID, version quorate.BoundsVersion) {
 	b.ExemplarSeries, b.ExemplarTimestamps = b.ExemplarSeries[:0], b.ExemplarTimestamps[:0]
 	b.ExemplarValues, b.ExemplarLabels = b.ExemplarValues[:0], b.ExemplarLabels[:0]
 	b.Metadata = b.Metadata[:0]
-	b.Check, b.Checked = 0, false
+	b.Check, b.Checked, b.Guard = 0, false, 0
 }
 
 // Rows counts the batch's rows of all sections.
@@ -148,6 +153,9 @@ func (b *Batch) Append(dst []byte) []byte {
 	}
 	if b.Checked && b.Rows() > 0 {
 		dst = binary.LittleEndian.AppendUint64(append(dst, sectionCheck), uint64(b.Check))
+	}
+	if b.Guard != 0 && b.Rows() > 0 {
+		dst = append(dst, sectionGuard, byte(b.Guard))
 	}
 	return dst
 }
@@ -229,6 +237,10 @@ func (b *Batch) decodeSection(r *reader, s Section) error {
 			return fmt.Errorf("%w: batch has a check value and no rows", ErrCorrupt)
 		}
 		b.Check, b.Checked = RefCheck(r.U64()), true
+	case sectionGuard:
+		if b.Guard = Guard(r.U8()); b.Guard == 0 || b.Guard > GuardAll || b.Rows() == 0 {
+			return fmt.Errorf("%w: batch of %d rows has guard %d", ErrCorrupt, b.Rows(), b.Guard)
+		}
 	default:
 		return fmt.Errorf("%w: batch section %d", ErrUnknownKind, s)
 	}

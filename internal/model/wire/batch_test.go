@@ -58,6 +58,7 @@ func difference(a, b *Batch) string {
 		{"exemplar labels", slices.EqualFunc(a.ExemplarLabels, b.ExemplarLabels, bytes.Equal)},
 		{"metadata", slices.Equal(a.Metadata, b.Metadata)},
 		{"check values", a.Checked == b.Checked && a.Check == b.Check},
+		{"guards", a.Guard == b.Guard},
 	} {
 		if !c.equal {
 			return c.column
@@ -203,7 +204,7 @@ func FuzzDecodeBatch(f *testing.F) {
 	b.ExemplarValues, b.ExemplarLabels = []float64{0.5}, [][]byte{AppendLabel(nil, "trace_id", "abc")}
 	b.Metadata = []Metadata{{Family: "up", Type: "gauge", Help: "Whether the target is up."}}
 	f.Add(b.Append(nil))
-	b.Check, b.Checked = RefCheckOf(1, 2), true
+	b.Check, b.Checked, b.Guard = RefCheckOf(1, 2), true, GuardAll
 	f.Add(b.Append(nil))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/value"
 )
 
 // The first byte of an encoded histogram.
@@ -97,6 +98,12 @@ func AppendFloatHistogram(dst []byte, h *histogram.FloatHistogram) []byte {
 func DecodeHistogram(b []byte) (*histogram.Histogram, *histogram.FloatHistogram, error) {
 	var d HistogramDecoder
 	return d.Decode(b)
+}
+
+// IsStaleHistogram reports whether a valid encoded histogram is a stale marker.
+func IsStaleHistogram(encoded []byte) bool {
+	h, fh, _ := DecodeHistogram(encoded)
+	return h != nil && value.IsStaleNaN(h.Sum) || fh != nil && value.IsStaleNaN(fh.Sum)
 }
 
 // HistogramDecoder decodes histograms into memory that it uses again after Reset. The zero value is ready to use.

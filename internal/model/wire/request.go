@@ -38,6 +38,8 @@ type WriteRequest struct {
 	Import Import
 	// Forwarded reports that a forwarder has sent the rows. They may have come from here.
 	Forwarded bool
+	// Guard keeps the samples from mixing with another sender's. For start times, Labels must be a PointSource.
+	Guard Guard
 	// Newest is the time (ms) of the newest sample of the sender's whole request if
 	// this is only a part of it, else 0.
 	Newest int64

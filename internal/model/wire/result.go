@@ -97,8 +97,10 @@ type BatchResult struct {
 	// RefusedBeyondFloats has the rejected histograms and exemplars, in order. It does not leave the node.
 	RefusedBeyondFloats []RefusedRow
 	// Late has the samples that were older than the newest of their series, and Skipped the duplicates and
-	// the rejected samples. Both ascend, and do not leave the node.
+	// the rejected and doubtful samples. Both ascend, and do not leave the node.
 	Late, Skipped []SampleNumber
+	// Doubtful has the samples that the batch's Guard has left out, in order. No count has them.
+	Doubtful []SampleNumber
 	// Discarded has the late samples whose time the memcache knew at once. It depends on flushes, so it
 	// differs between replicas, and only the search for Repeats reads it.
 	Discarded []SampleNumber

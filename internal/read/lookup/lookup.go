@@ -19,6 +19,9 @@ import (
 // maxMatchedValues limits the values of a label in a lookup, since matchers are slow to compile.
 const maxMatchedValues = 200
 
+// FewSeries is the number of series up to which Matchers has all labels that they share.
+const FewSeries = maxMatchedValues
+
 // Series has the positions of series in a request, by their canonical labels.
 type Series map[string][]int
 
@@ -96,27 +99,34 @@ func matcherOf(name string, values []string) (*labels.Matcher, error) {
 // Times calls found for each position whose series is stored, with the ascending times of its
 // samples from mint to maxt. The times are valid during the call.
 func (s Series) Times(ctx context.Context, q storage.Querier, mint, maxt int64, found func(position int, times []int64)) error {
+	var times []int64
+	return s.Each(ctx, q, mint, maxt, func(positions []int, samples chunkenc.Iterator) {
+		for times = times[:0]; samples.Next() != chunkenc.ValNone; {
+			times = append(times, samples.AtT())
+		}
+		for _, i := range positions {
+			found(i, times)
+		}
+	})
+}
+
+// Each calls found for each series that is stored, with its positions and its samples from mint to maxt.
+// After an error, the last call may have got only some samples.
+func (s Series) Each(ctx context.Context, q storage.Querier, mint, maxt int64, found func(positions []int, samples chunkenc.Iterator)) error {
 	matchers, err := s.Matchers()
 	if err != nil {
 		return err
 	}
 	var it chunkenc.Iterator
-	var times []int64
 	set := q.Select(ctx, false, &storage.SelectHints{Start: mint, End: maxt}, matchers...)
 	for set.Next() {
 		positions := s.Positions(set.At().Labels())
 		if len(positions) == 0 {
 			continue
 		}
-		times = times[:0]
-		for it = set.At().Iterator(it); it.Next() != chunkenc.ValNone; {
-			times = append(times, it.AtT())
-		}
-		if err := it.Err(); err != nil {
-			return err
-		}
-		for _, i := range positions {
-			found(i, times)
+		it = set.At().Iterator(it)
+		if found(positions, it); it.Err() != nil {
+			return it.Err()
 		}
 	}
 	return set.Err()

@@ -116,7 +116,7 @@ func (n *Node) Clock() time.Time { return n.Now() }
 func (n *Node) SetWriteTimeout(timeout time.Duration) {
 	n.writes = prometheus.NewPedanticRegistry()
 	n.Writer = writer.New(writer.Config{
-		Router: n.Router, Meta: &n.Live, Replicas: n.Replicas, Files: n.Reader, Own: n.Reader, Now: n.Clock, WriteTimeout: timeout,
+		Router: n.Router, Meta: &n.Live, Replicas: n.Replicas, Files: n.Reader, Own: n.Reader, Samples: n.Reader, Now: n.Clock, WriteTimeout: timeout,
 		WarmupInterval: time.Millisecond, Workers: n.engine.Workers, Logger: n.engine.Logger, Registerer: n.writes,
 	})
 	n.t.Cleanup(n.Writer.Close)

@@ -53,6 +53,7 @@ func (q *request) round(ctx context.Context) (err error) {
 		return err
 	}
 	if q.rounds++; q.rounds == 1 {
+		q.guard = q.guardOfTurn()
 		q.placeTurn()
 	} else {
 		q.writer.metrics.retries.Inc()
@@ -60,6 +61,7 @@ func (q *request) round(ctx context.Context) (err error) {
 	}
 	q.send(ctx)
 	q.collect()
+	q.settleDoubts(ctx)
 	return q.pending.err()
 }
 
@@ -149,6 +151,11 @@ func (p *part) check() error {
 	if r := p.result.Repeats; r.Conflicts > 0 && int(r.Conflict) >= len(p.batch.Series)+len(p.batch.HistogramSeries) {
 		return fmt.Errorf("set %v names sample %d, which it was not sent", p.set, r.Conflict)
 	}
+	for _, n := range p.result.Doubtful {
+		if p.batch.Guard == 0 || int(n) >= len(p.batch.Series)+len(p.batch.HistogramSeries) {
+			return fmt.Errorf("set %v doubts sample %d, which it was not sent with a guard", p.set, n)
+		}
+	}
 	if p.result.Refused == 0 {
 		return nil
 	}
@@ -186,6 +193,7 @@ func (q *request) collectPart(b *bucketParts, p *part) {
 	switch {
 	case p.err == nil:
 		q.account(p)
+		q.collectDoubts(p)
 		q.learn(b, p)
 	case errors.Is(p.err, errSealing) && q.isTiredOfSeal(p):
 		q.giveUpSealing(p)

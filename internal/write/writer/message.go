@@ -28,6 +28,9 @@ func batchResultMessage(r *wire.BatchResult) *nodeproto.BatchResult {
 	for _, i := range r.Excess {
 		m.Excess = append(m.Excess, uint32(i))
 	}
+	for _, n := range r.Doubtful {
+		m.Doubtful = append(m.Doubtful, uint32(n))
+	}
 	m.MetadataLimit = r.Dropped.Why
 	for _, i := range r.Dropped.Rows {
 		m.DroppedMetadata = append(m.DroppedMetadata, uint32(i))
@@ -71,6 +74,9 @@ func readBatchResult(m *nodeproto.BatchResult) (*wire.BatchResult, error) {
 	r.NoMemory, r.MemoryComes = m.GetNoMemory(), m.GetMemoryComes()
 	for _, i := range m.GetExcess() {
 		r.Excess = append(r.Excess, int(i))
+	}
+	for _, n := range m.GetDoubtful() {
+		r.Doubtful = append(r.Doubtful, wire.SampleNumber(n))
 	}
 	r.Dropped.Why = m.GetMetadataLimit()
 	for _, i := range m.GetDroppedMetadata() {

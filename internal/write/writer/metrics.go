@@ -38,7 +38,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		notWarmed: set.Counter("quorate_router_warmup_dropped_series_total",
 			"Failed attempts to register a series in the next bucket, since its set there was not open, had no room, or could not be reached."),
 	}
-	instruments.StartAtZero(m.refused, "labels", "future", "retention", "no_bucket", "no_room", "no_memory", "sealing", "disputed", "out_of_bounds", "conflict")
+	instruments.StartAtZero(m.refused, "labels", "future", "retention", "no_bucket", "no_room", "no_memory", "sealing", "disputed", "out_of_bounds", "conflict", "other_writer")
 	instruments.StartAtZero(m.refusedExemplars, "future", "retention", "no_bucket", "sealing", "out_of_bounds")
 	if reg != nil {
 		reg.MustRegister(*set...)

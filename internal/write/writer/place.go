@@ -199,7 +199,7 @@ func (q *request) partFor(b *bucketParts, shard int, of wire.Section) *part {
 	p := q.newPart()
 	p.set, p.number = set.ID, q.writer.numbers.of(q.m, set.ID)
 	p.batch.Reset(q.id, set.Bounds.Version)
-	p.batch.Checked = true
+	p.batch.Checked, p.batch.Guard = true, q.guard
 	b.chains[shard] = append(chain, p)
 	return p
 }

@@ -67,6 +67,14 @@ type request struct {
 	parked    []*parkedRows
 	uncovered []quorate.TimeRange // time for which no bucket could be had
 
+	guard  wire.Guard // of the batches of the current round
+	doubts []doubt    // of the turn, until they are settled
+	// rivalled is the last series that was rejected for another writer's sample.
+	rivalled struct {
+		series int32
+		by     stamp
+	}
+
 	pending pending // what the next round is for
 	full    error   // why there is no room for more old rows, once that is known
 	failure error   // the request's outcome is not known, for good
@@ -148,7 +156,7 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 	q.uncovered = q.uncovered[:0]
 	q.pending, q.full, q.failure = pending{}, nil, nil
 	q.refused, q.result = refusals{tell: in.Refused}, wire.WriteResult{}
-	q.dropped = nil
+	q.dropped, q.rivalled.series = nil, -1
 }
 
 // release drops references, so that a pooled request does not keep memory alive.
@@ -157,7 +165,7 @@ func (q *request) release() {
 	for _, p := range q.freeParts {
 		p.dropLabels()
 	}
-	q.writer, q.cache, q.in, q.m = nil, nil, nil, nil
+	q.writer, q.cache, q.in, q.m, q.doubts = nil, nil, nil, nil, nil
 	q.pending, q.full, q.failure, q.refused = pending{}, nil, nil, refusals{}
 	clear(q.canonical)
 }

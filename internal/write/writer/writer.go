@@ -42,6 +42,8 @@ type Config struct {
 	Files SealedFiles
 	// Own finds the sets that SeriesEnds asks. If it is nil, no end is known.
 	Own OwnSets
+	// Samples reads the neighbours of doubtful samples. If it is nil, no request has a guard.
+	Samples Samples
 	// Now is the clock for the check of future timestamps; nil means time.Now.
 	Now func() time.Time
 	// WriteTimeout bounds one write with all its retries. Zero means 25 s, which is a
@@ -66,6 +68,7 @@ type Writer struct {
 	replicas     *replicas.Registry
 	files        SealedFiles
 	own          OwnSets
+	samples      Samples
 	now          func() time.Time
 	writeTimeout time.Duration
 	workers      *workers.Pool
@@ -89,7 +92,7 @@ type Writer struct {
 // New returns a Writer. The caller closes it.
 func New(c Config) *Writer {
 	w := &Writer{
-		router: c.Router, meta: c.Meta, replicas: c.Replicas, files: c.Files, own: c.Own, now: c.Now,
+		router: c.Router, meta: c.Meta, replicas: c.Replicas, files: c.Files, own: c.Own, samples: c.Samples, now: c.Now,
 		writeTimeout: cmp.Or(c.WriteTimeout, 25*time.Second),
 		workers:      cmp.Or(c.Workers, workers.New(1)),
 		logger:       cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),

@@ -110,6 +110,9 @@ func (t *Table) setStart(ref uint32, start int64) {
 	(*page)[ref&pageMask] = start
 }
 
+// StartOf returns the start timestamp of a series' newest sample, which must have one.
+func (t *Table) StartOf(ref uint32) int64 { return t.starts[ref>>PageBits][ref&pageMask] }
+
 // SwapStart replaces the start timestamp of a series' newest sample, and returns the old one. Neither may be 0.
 func (t *Table) SwapStart(ref uint32, start int64) (old int64) {
 	at := &t.starts[ref>>PageBits][ref&pageMask]
