@@ -1,3 +1,3 @@
 // Package write groups the way from checked rows to the sets that store them: writer with its routecache,
-// deletions (deleter), and the elections of HA pairs (hatracker, haclaim).
+// deletions (deleter), the rule that joins two scrapers of a series (overlap), and HA pairs (hatracker, haclaim).
 package write

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // withoutExisting removes the results for which the server already has one, whoever has computed it.

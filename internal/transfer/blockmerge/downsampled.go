@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // Thanos chooses an aggregate by the function of a query. An import must choose one for all queries: a counter

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // Joiner makes a Series of single samples, such as the lines of a file. It treats copies and replicas as a

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // piece is what one block has of one replica of a series.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // The samples of an HA pair's servers must not mix (see package overlap). A series therefore takes all samples of its

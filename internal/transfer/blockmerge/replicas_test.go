@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // parseSamples reads "SECOND=VALUE ...", where the value x is a staleness marker.

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/quorate/quorate/internal/transfer/overlap"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
 // sample is a float, unless it has a histogram. Then v is the histogram's count, or a staleness marker.

@@ -20,7 +20,7 @@
 //     with several tenants, and has exemplars and metadata too. storedplan.go decides whose samples
 //     go to which tenant.
 //
-// The server compares each request with what it has stored (internal/transfer/overlap). Its answer counts the samples
+// The server compares each request with what it has stored (internal/write/overlap). Its answer counts the samples
 // that it has left out for another scraper's, and those whose time has another value. Both fail the import at its end.
 //
 // An interrupted import can be resumed. The ID of a part follows from its content, and the state file records
