@@ -7,12 +7,23 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 )
 
+// FormerZero is what OTLP's zero threshold of 0 became before format 20, and in Prometheus before 3.17.
+const FormerZero = 1e-128
+
+// NormalThreshold returns a zero threshold as queries see it. NaN becomes 0: old data may have it, and Prometheus never
+// finishes adding such a histogram. FormerZero becomes 0 too, or half of its zeros would count as negative, and the
+// change to 0 as a counter reset.
+func NormalThreshold(stored float64) float64 {
+	if math.IsNaN(stored) || stored == FormerZero {
+		return 0
+	}
+	return stored
+}
+
 // Normalize copies a histogram in the form in which queries see it (PROTOCOL 46). It reuses dst unless
 // that is nil. The two must not share spans or buckets.
 //
 // The copy has no empty buckets. Chunks and seals add those, and changes, == and quantiles would notice.
-// A zero threshold of NaN becomes 0. Old data may have it, and Prometheus never finishes
-// adding such a histogram.
 func Normalize(dst, src *histogram.FloatHistogram) *histogram.FloatHistogram {
 	if dst == nil {
 		dst = new(histogram.FloatHistogram)
@@ -20,9 +31,7 @@ func Normalize(dst, src *histogram.FloatHistogram) *histogram.FloatHistogram {
 	h := *src
 	h.PositiveSpans, h.PositiveBuckets = compact(dst.PositiveSpans[:0], dst.PositiveBuckets[:0], src.PositiveSpans, src.PositiveBuckets)
 	h.NegativeSpans, h.NegativeBuckets = compact(dst.NegativeSpans[:0], dst.NegativeBuckets[:0], src.NegativeSpans, src.NegativeBuckets)
-	if math.IsNaN(h.ZeroThreshold) {
-		h.ZeroThreshold = 0
-	}
+	h.ZeroThreshold = NormalThreshold(h.ZeroThreshold)
 	*dst = h
 	return dst
 }

@@ -2,7 +2,6 @@ package kernel
 
 import (
 	"bytes"
-	"math"
 
 	"github.com/prometheus/prometheus/model/histogram"
 
@@ -65,10 +64,9 @@ func (h *histogramSeries) begin(t *histograms.Table, vectors bool) (steps Span, 
 	}
 	t.KeepFrom(h.plan.Oldest)
 	for i := range t.Layouts {
-		if l := &t.Layouts[i]; math.IsNaN(l.ZeroThreshold) { // Prometheus would add such histograms for ever
-			l.ZeroThreshold = 0
-		}
-		h.reaches = append(h.reaches, h.reachOf(&t.Layouts[i]))
+		l := &t.Layouts[i]
+		l.ZeroThreshold = histograms.NormalThreshold(l.ZeroThreshold)
+		h.reaches = append(h.reaches, h.reachOf(l))
 	}
 	h.count()
 	ws, ranged, read := &h.windows, *h.plan, int32(0)

@@ -66,6 +66,18 @@ func TestProtocol25HistogramsEqualPrometheus(t *testing.T) {
 // Earlier releases have stored such histograms. Prometheus would add them for ever.
 func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
 	t.Parallel()
+	checkThresholdIsZero(t, math.NaN(), func(series, sample int) bool { return sample >= 100*series })
+}
+
+// Earlier releases have stored it for OTLP's threshold of 0. The change to 0 is no counter reset.
+func TestTheFormerZeroThresholdOfOTLPCountsAsZero(t *testing.T) {
+	t.Parallel()
+	checkThresholdIsZero(t, 1e-128, func(series, sample int) bool { return sample < 200*series })
+}
+
+// checkThresholdIsZero stores some samples with a zero threshold, and expects the answers for a threshold of 0.
+func checkThresholdIsZero(t *testing.T, threshold float64, has func(series, sample int) bool) {
+	t.Helper()
 	h := &histogramHistory{history: newHistory(t, NewRigOf(t, 2), rand.New(rand.NewPCG(1, 1)), Now.Truncate(time.Hour).UnixMilli())}
 	h.start -= Hour
 	h.PlanShards(t, 1, quorate.TimeRange{Start: h.start, End: h.start + Hour}, wire.ShardHashVersion, 2)
@@ -73,11 +85,13 @@ func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
 		ls, samples := labels.FromStrings("__name__", "m", "inst", fmt.Sprint(s)), testhistograms.Kind{Floats: s == 0, Observations: 3}.Series(h.rng, h.start, 20_000, 540)
 		_, err := h.model.Append(t.Context(), h.Tenant, requestOfSamples(ls, samples))
 		require.NoError(t, err)
-		for _, sample := range samples[100*s:] {
-			if s == 0 {
-				sample.FH.ZeroThreshold = math.NaN()
-			} else {
-				sample.H.ZeroThreshold = math.NaN()
+		for i, sample := range samples {
+			switch {
+			case !has(s, i):
+			case s == 0:
+				sample.FH.ZeroThreshold = threshold
+			default:
+				sample.H.ZeroThreshold = threshold
 			}
 		}
 		_, err = h.Append(t.Context(), h.Tenant, requestOfSamples(ls, samples))
@@ -86,7 +100,7 @@ func TestAStoredZeroThresholdOfNaNCountsAsZero(t *testing.T) {
 	seen, with, without := agreement{uncounted: true}, engineOf(t, prometheus.NewRegistry(), false), engineOf(t, prometheus.NewRegistry(), true)
 	for _, event := range []func(*testing.T){func(*testing.T) {}, h.flushAll, h.sealAll} {
 		event(t)
-		for _, text := range []string{"rate(m[5m])", "sum(increase(m[2h]))", "histogram_count(rate(m[2h]))", "sum(m)", "irate(m[5m])", "sum_over_time(m[1m])", "rate(m[5m]) + rate(m[9m])"} {
+		for _, text := range []string{"rate(m[5m])", "sum(increase(m[2h]))", "histogram_count(rate(m[2h]))", "sum(m)", "irate(m[5m])", "sum_over_time(m[1m])", "rate(m[5m]) + rate(m[9m])", "resets(m[3h])", "m"} {
 			q := query{text: text, start: h.start, end: h.start + 3*Hour, step: Hour / 3}
 			want := compacted(q.over(t.Context(), t, promql.ForTenant(h.model, h.Tenant), without))
 			require.NoError(t, want.Err)
