@@ -209,7 +209,7 @@ func (g *gateway) newOTLP(s *config.Config, writes *remote.Handler) *intake.OTLP
 		Lookback:        s.Query.Lookback,
 		Translation:     translationOf(&s.OTLP),
 		AdmitDeltas:     g.admitDeltas,
-		Instances:       g.instancesOf,
+		Naming:          g.namingOf,
 	}, writes)
 }
 

@@ -9,8 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
+	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // sendVisits sends a point of the sum visits for the minute before a time. resource has keys and values in turn.
@@ -43,23 +45,56 @@ func TestDerivedInstancesJoinWithTargetInfo(t *testing.T) {
 	}
 }
 
-func TestADeltaThatIsRepeatedAfterAnUpgradeCountsOnce(t *testing.T) {
+func TestProtocol51ADeltaThatIsRepeatedAfterAnUpgradeCountsOnce(t *testing.T) {
+	t.Parallel()
+	for format, former := range map[quorate.Format]string{17: "map[]", 19: "map[instance:a/8]"} {
+		t.Run(fmt.Sprint("from format ", format), func(t *testing.T) {
+			t.Parallel()
+			resource := []string{"host.name", "a", "redis.version", "8"}
+			s := testserver.Settings(t.TempDir())
+			s.MultiTenancy.Enabled, s.Cluster.HoldFormat = true, int(format)
+			clock := new(testserver.Clock)
+			n, before := startNodeAt(t, s, clock.Now), clock.Now().Add(-time.Minute)
+			testwait.For(t, "the held format", func() bool { return n.meta.Client.Map().Format() == format })
+			n.sendVisits(t, deltaSum, before, 3, resource...)
+			require.NoError(t, n.Close())
+
+			s.Cluster.HoldFormat = 0
+			n = startNodeAt(t, s, clock.Now)
+			testwait.For(t, "identities", func() bool { return n.meta.Client.Map().IdentitiesFrom() != clusterstate.NotBegun })
+			tenant, _, err := n.meta.Client.Tenant(t.Context(), "acme")
+			require.NoError(t, err)
+			n.sendVisits(t, deltaSum, before, 3, resource...)
+			clock.Move(5 * time.Minute) // so that the next delta is not too far ahead
+			n.sendVisits(t, deltaSum, time.UnixMilli(tenant.FormerDeltasUntil), 4, resource...)
+			require.ElementsMatch(t, []string{former + " 3", "map[instance:a] 4"}, n.client().Query(t, "acme", "sum_over_time(visits[1h])", tenant.FormerDeltasUntil))
+		})
+	}
+}
+
+func TestAZeroThresholdOfZeroCountsItsZerosAcrossAnUpgrade(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
-	s.MultiTenancy.Enabled, s.Cluster.HoldFormat = true, 17
-	n, before := startNode(t, s), testserver.Now().Add(-time.Minute)
-	testwait.For(t, "format 17", func() bool { return n.meta.Client.Map().Format() == 17 })
-	n.sendVisits(t, deltaSum, before, 3, "host.name", "a")
+	s.Cluster.HoldFormat = 19
+	n, now := startNode(t, s), testserver.Now()
+	testwait.For(t, "the held format", func() bool { return n.meta.Client.Map().Format() == 19 })
+	send := func(minute int) {
+		body := fmt.Sprintf(`{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"latency","exponentialHistogram":{"aggregationTemporality":2,
+			"dataPoints":[{"startTimeUnixNano":"%d","timeUnixNano":"%d","count":"%d","zeroCount":"%[3]d","sum":0,"scale":3}]}}]}]}]}`,
+			now.Add(-time.Hour).UnixNano(), now.Add(time.Duration(minute-3)*time.Minute).UnixNano(), 100+minute)
+		status, text := n.client().Request(t, http.MethodPost, "/v1/metrics", strings.NewReader(body), "Content-Type", "application/json", "X-Scope-OrgID", "acme")
+		require.Equal(t, http.StatusOK, status, text)
+	}
+	send(0)
+	send(1)
 	require.NoError(t, n.Close())
 
 	s.Cluster.HoldFormat = 0
 	n = startNode(t, s)
-	var from int64
-	testwait.For(t, "instances", func() (begun bool) {
-		from, begun = n.meta.Client.Map().InstancesFrom()
-		return begun
-	})
-	n.sendVisits(t, deltaSum, before, 3, "host.name", "a")
-	n.sendVisits(t, deltaSum, time.UnixMilli(from), 4, "host.name", "a")
-	require.ElementsMatch(t, []string{"map[] 3", "map[instance:a] 4"}, n.client().Query(t, "acme", "sum_over_time(visits[1h])", from))
+	testwait.For(t, "identities", func() bool { return n.meta.Client.Map().IdentitiesFrom() != clusterstate.NotBegun })
+	send(2)
+	send(3)
+	for query, want := range map[string]string{"resets(latency[5m])": "0", "histogram_fraction(0, 300, rate(latency[5m]))": "1", "histogram_quantile(0.1, latency) == bool 0": "1"} {
+		require.Equal(t, []string{"map[] " + want}, n.client().Query(t, "acme", query, now.UnixMilli()), query)
+	}
 }

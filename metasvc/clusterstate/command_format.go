@@ -36,7 +36,10 @@ func (c ActivateFormat) apply(s *State, term uint64) any {
 		changed := *s.Cluster
 		changed.Format = c.Format
 		if c.Format >= instancesFormat {
-			changed.InstancesFrom = s.Cluster.instancesFrom()
+			changed.InstancesFrom = s.Cluster.beginOf(instancesFormat, s.Cluster.InstancesFrom)
+		}
+		if c.Format >= IdentitiesFormat {
+			changed.IdentitiesFrom = s.Cluster.beginOf(IdentitiesFormat, s.Cluster.IdentitiesFrom)
 		}
 		s.putCluster(&changed)
 	}

@@ -6,32 +6,41 @@ import (
 	"github.com/quorate/quorate"
 )
 
-// instancesFormat is the first format in which every node derives the label instance for OTLP resources without
-// an instance id. If only some nodes did, a sender would write each series under two label sets, and sums would double.
-const instancesFormat quorate.Format = 18
+// These formats change the labels that senders get. If only some nodes did, a sender would write each series under two
+// label sets, and sums would double.
+const (
+	// instancesFormat derives the label instance for OTLP resources without an instance id.
+	instancesFormat quorate.Format = 18
+	// IdentitiesFormat names OTLP resources by their identity, and keeps the retention policies of InfluxDB apart.
+	IdentitiesFormat quorate.Format = 20
+)
 
-// instancesPending is the value of Cluster.InstancesFrom until BeginInstances is applied.
-const instancesPending = math.MaxInt64
+// NotBegun is the time of such a change until BeginInstances is applied.
+const NotBegun = math.MaxInt64
 
-// InstancesFrom returns the time (ms) since which the cluster derives instances, or 0 if it always has. begun is
-// false if it does not yet.
-func (m *Map) InstancesFrom() (from int64, begun bool) {
-	from = m.Cluster.instancesFrom()
-	return from, from != instancesPending
+// InstancesFrom returns the time (ms) since which the cluster derives instances, 0 if it always has, or NotBegun.
+func (m *Map) InstancesFrom() int64 {
+	return m.Cluster.beginOf(instancesFormat, m.Cluster.InstancesFrom)
 }
 
-func (c *Cluster) instancesFrom() int64 {
+// IdentitiesFrom returns the time (ms) since which it names resources by their identity, 0 if it always has, or NotBegun.
+func (m *Map) IdentitiesFrom() int64 {
+	return m.Cluster.beginOf(IdentitiesFormat, m.Cluster.IdentitiesFrom)
+}
+
+// beginOf returns the time of a format's change, given the field that records it.
+func (c *Cluster) beginOf(change quorate.Format, recorded int64) int64 {
 	switch format := c.format(); {
 	case format == quorate.OldestFormat: // a new cluster begins with it, and its release had no OTLP
 		return 0
-	case format < instancesFormat:
-		return instancesPending
+	case format < change:
+		return NotBegun
 	}
-	return c.InstancesFrom
+	return recorded
 }
 
-// BeginInstances sets Cluster.InstancesFrom of an upgraded cluster to Now (ms), and Tenant.EarlyDeltas. Its result
-// is IntentResult.
+// BeginInstances sets those of Cluster.InstancesFrom and Cluster.IdentitiesFrom to Now (ms) that an upgraded cluster
+// waits for, and records which deltas its tenants may have stored before. Its result is IntentResult.
 type BeginInstances struct{ Now int64 }
 
 // Type implements Command.
@@ -42,19 +51,40 @@ func (c BeginInstances) apply(s *State, _ uint64) any {
 		return Refuse(ReasonOutdated, "instances do not begin at %s", quorate.FormatTime(c.Now))
 	}
 	cluster := *s.Cluster
-	cluster.InstancesFrom = c.Now
+	instances, identities := cluster.InstancesFrom == NotBegun, cluster.IdentitiesFrom == NotBegun
+	if instances {
+		cluster.InstancesFrom = c.Now
+	}
+	if identities {
+		cluster.IdentitiesFrom = c.Now
+	}
 	s.putCluster(&cluster)
 	for _, t := range ByKey(s.Tenants) {
-		if t.HasDeltas {
-			changed := *t
-			changed.EarlyDeltas = true
-			s.putTenant(&changed)
+		if !t.HasDeltas {
+			continue
 		}
+		changed := *t
+		changed.EarlyDeltas = t.EarlyDeltas || instances
+		if identities {
+			changed.FormerDeltasUntil = s.reachOf(t, c.Now)
+		}
+		s.putTenant(&changed)
 	}
 	return IntentResult{Index: s.Index}
 }
 
+// reachOf returns a time (ms) after every sample of a tenant that a node accepts under a map from before now.
+func (s *State) reachOf(t *Tenant, now int64) int64 {
+	reach := now
+	for _, placement := range t.Placements {
+		if p := s.Policies[placement.Policy]; p != nil {
+			reach = max(reach, p.reach(now))
+		}
+	}
+	return reach
+}
+
 // MayBeginInstances reports whether the cluster waits for BeginInstances.
 func (s *State) MayBeginInstances() bool {
-	return s.Format() >= instancesFormat && s.Cluster.InstancesFrom == instancesPending
+	return s.Format() >= instancesFormat && (s.Cluster.InstancesFrom == NotBegun || s.Cluster.IdentitiesFrom == NotBegun)
 }

@@ -46,6 +46,9 @@ type Cluster struct {
 	// InstancesFrom is the time (ms) since which OTLP resources without an instance id get the label instance.
 	// Read it with Map.InstancesFrom.
 	InstancesFrom int64 `since:"21"`
+	// IdentitiesFrom is the time (ms) since which OTLP resources are named by their identity (PROTOCOL 51).
+	// Read it with Map.IdentitiesFrom.
+	IdentitiesFrom int64 `since:"23"`
 }
 
 // Replica returns the replica of the metadata group on a node. It is a voter or the
@@ -202,6 +205,8 @@ type Tenant struct {
 	// DeletionBucket is the newest bucket at the tenant's last deletion of series, or 0. Buckets up to it may
 	// have metric metadata of deleted series, even after those have left the files.
 	DeletionBucket quorate.BucketID `since:"22"`
+	// FormerDeltasUntil is a time (ms) after all deltas that the tenant may have stored before Cluster.IdentitiesFrom, or 0.
+	FormerDeltasUntil int64 `since:"23"`
 }
 
 // Names yields the tenant's name and its aliases.

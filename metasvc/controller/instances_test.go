@@ -14,6 +14,7 @@ func TestANewClusterHasAlwaysDerivedInstances(t *testing.T) {
 	w.settle(planFormats)
 	require.Equal(t, quorate.NewestFormat, w.state().Format())
 	require.Zero(t, w.state().Cluster.InstancesFrom)
+	require.Zero(t, w.state().Cluster.IdentitiesFrom)
 }
 
 func TestAnUpgradedClusterBeginsInstancesOnceAfterItsLastNode(t *testing.T) {
@@ -28,5 +29,23 @@ func TestAnUpgradedClusterBeginsInstancesOnceAfterItsLastNode(t *testing.T) {
 	require.Equal(t, w.view().now.UnixMilli(), w.state().Cluster.InstancesFrom)
 	require.True(t, w.state().TenantByName["deltas"].EarlyDeltas)
 	require.False(t, w.state().TenantByName["counters"].EarlyDeltas)
+	require.False(t, w.state().MayBeginInstances())
+}
+
+func TestProtocol51AnUpgradedClusterBeginsIdentitiesOnceAfterItsLastNode(t *testing.T) {
+	w := newFormatWard(t, 20, 19)
+	w.settle(planFormats)
+	w.Must(t, clusterstate.CreateTenant{Name: "deltas", Policy: 1}, clusterstate.CreateTenant{Name: "counters", Policy: 1})
+	w.Must(t, clusterstate.NoteDeltas{Tenant: w.state().TenantByName["deltas"].ID})
+	require.False(t, w.state().MayBeginInstances())
+
+	w.support("n2", 20)
+	w.settle(planFormats)
+	now, deltas := w.view().now, w.state().TenantByName["deltas"]
+	require.Equal(t, now.UnixMilli(), w.state().Cluster.IdentitiesFrom)
+	require.Greater(t, deltas.FormerDeltasUntil, now.Add(w.state().Policies[1].FutureBound+clusterstate.MapLease).UnixMilli())
+	require.Zero(t, w.state().TenantByName["counters"].FormerDeltasUntil)
+	require.Zero(t, w.state().Cluster.InstancesFrom)
+	require.False(t, deltas.EarlyDeltas)
 	require.False(t, w.state().MayBeginInstances())
 }

@@ -30,8 +30,8 @@ type OTLPConfig struct {
 	// AdmitDeltas is called once for a request that has valid points with delta temporality, before anything is stored.
 	// An error fails the request.
 	AdmitDeltas func(ctx context.Context, tenant string) error
-	// Instances says which of a tenant's points get a derived instance. nil means all that need one.
-	Instances func(ctx context.Context, tenant string) (otlp.Instances, error)
+	// Naming returns that of a tenant. nil means that of a new cluster.
+	Naming func(ctx context.Context, tenant string) (otlp.Naming, error)
 }
 
 const (
@@ -52,8 +52,8 @@ type OTLP struct {
 
 // NewOTLP returns a handler that stores metrics through the write path.
 func NewOTLP(c OTLPConfig, write writepath.Path) *OTLP {
-	if c.Instances == nil {
-		c.Instances = func(context.Context, string) (otlp.Instances, error) { return otlp.Instances{}, nil }
+	if c.Naming == nil {
+		c.Naming = func(context.Context, string) (otlp.Naming, error) { return otlp.Naming{}, nil }
 	}
 	o := &OTLP{config: c, write: write, translator: otlp.NewTranslator(c.Translation, c.Lookback)}
 	o.buffers.New = func() any { return new(otlpBuffers) }
@@ -107,20 +107,33 @@ func (o *OTLP) serve(w http.ResponseWriter, r *http.Request) (otlpOutcome, error
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), otlpStoreTimeout)
 	defer cancel()
-	instances, err := o.config.Instances(ctx, from.Tenant)
+	naming, err := o.config.Naming(ctx, from.Tenant)
 	if err != nil {
 		return otlpOutcome{}, err
 	}
 	request, err := o.translator.Parse(body, otlp.Hooks{
 		Reserve:     write.Reserve,
-		AdmitDeltas: func() error { return o.config.AdmitDeltas(ctx, from.Tenant) },
-		Instances:   instances,
+		AdmitDeltas: func() error { return o.admitDeltas(ctx, from.Tenant, naming) },
+		Naming:      naming,
 	})
 	if err != nil {
 		return otlpOutcome{}, err
 	}
 	defer request.Close()
 	return storeOTLP(ctx, write, request, extra)
+}
+
+// admitDeltas admits deltas that have the labels of a naming. If the cluster has switched to identities meanwhile, it may not
+// have known of this tenant's deltas then. A repeated request would get other labels, and count twice.
+func (o *OTLP) admitDeltas(ctx context.Context, tenant string, used otlp.Naming) error {
+	if err := o.config.AdmitDeltas(ctx, tenant); err != nil || used.IdentitiesFrom != otlp.Never {
+		return err
+	}
+	current, err := o.config.Naming(ctx, tenant)
+	if err == nil && current.IdentitiesFrom != otlp.Never {
+		return quorate.Errorf(quorate.Unavailable, "an upgrade has just changed the labels of OTLP resources; send the request again")
+	}
+	return err
 }
 
 // storeOTLP stores a request part by part. Its error means that the sender has to send all

@@ -37,8 +37,8 @@ type attributes struct {
 	rule string
 	// collision has two keys that become the same label, if there are any.
 	collision [2]*labelName
-	// identifies has all that the keys identify.
-	identifies identity
+	// mayIdentify means that one of the keys may.
+	mayIdentify bool
 	// order is empty, or has the result of sorted.
 	order []int32
 }
@@ -96,12 +96,12 @@ func (l *attributes) end() {
 
 func (l *attributes) checkKeys() {
 	l.checked, l.rule, l.collision, l.order = l.n, "", [2]*labelName{}, l.order[:0]
-	l.identifies = 0
+	l.mayIdentify = false
 	var seen [64]uint64 // a Bloom filter of the names, which mostly saves the sorting
 	mayCollide := false
 	for i := range l.n {
 		name := l.slots[i].labelName
-		l.identifies |= name.identifies
+		l.mayIdentify = l.mayIdentify || name.mayIdentify
 		if l.rule == "" {
 			l.rule = name.rule
 		}

@@ -1,6 +1,6 @@
 // Package otlp translates OpenTelemetry metrics from protobuf into series. The result is that of Prometheus'
-// translator, except for the differences that oracle_test.go names. The main one is the label instance for
-// resources without an instance id (instance.go).
+// translator, except for the differences that oracle_test.go names. The main one is that resources with
+// different identities (identity.go) get different labels (naming.go).
 //
 // A request passes three steps:
 //

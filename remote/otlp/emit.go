@@ -140,7 +140,8 @@ func (r *Request) emitPoint(to writepath.Sink, m *metric, p *point) {
 		out.emit(p.key, plainSeries, 0, p.value)
 	case r.isNative(m):
 		r.part.add(plainSeries, 0)
-		to.Histogram(p.key, out.start, out.t, r.part.native.of(m, d))
+		isOld := p.isFormer || millis(p.start) < r.hooks.Naming.IdentitiesFrom
+		to.Histogram(p.key, out.start, out.t, r.part.native.of(m, d, isOld))
 	default:
 		r.emitClassic(&out, m, p.key)
 		return

@@ -145,3 +145,20 @@ func mustTranslate(t *testing.T, s Settings, body string) *translation {
 	}
 	return x
 }
+
+// The namings of a cluster in format 17, and of one in format 19.
+var (
+	withoutInstances = Naming{InstancesFrom: Never, IdentitiesFrom: Never}
+	formerNaming     = Naming{IdentitiesFrom: Never}
+)
+
+func translateUnder(t *testing.T, naming Naming, body string) *translation {
+	t.Helper()
+	hooks := allowAll()
+	hooks.Naming = naming
+	x, err := translate(NewTranslator(Settings{}, 0), body, hooks, map[wire.SeriesKey]string{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return x
+}

@@ -5,12 +5,12 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/tsdbshard/histograms"
 )
 
 const (
-	// storedThreshold replaces zero thresholds up to negligibleThreshold, the default of Prometheus' clients. Series
-	// from 0.6.0 and from Prometheus before 3.17 have it, and a threshold that falls counts as a counter reset.
-	storedThreshold     = 1e-128
+	// negligibleThreshold is the default zero threshold of Prometheus' clients.
 	negligibleThreshold = 0x1p-128
 	// maxGap is the number of empty buckets in a row that Prometheus keeps within a span.
 	maxGap = 2
@@ -25,7 +25,10 @@ type nativeHistogram struct {
 }
 
 // of converts a point. The result is not validated, and lasts until the next call.
-func (n *nativeHistogram) of(m *metric, d *dataPoint) *histogram.Histogram {
+//
+// isOld means that it continues a series from before format 20. Those have histograms.FormerZero for each negligible
+// threshold, and a Prometheus that reads a copy would take a lower one for a counter reset.
+func (n *nativeHistogram) of(m *metric, d *dataPoint, isOld bool) *histogram.Histogram {
 	h := &n.result
 	*h = histogram.Histogram{Count: d.count, Sum: d.value}
 	if d.stale {
@@ -38,9 +41,12 @@ func (n *nativeHistogram) of(m *metric, d *dataPoint) *histogram.Histogram {
 		n.setCustomBuckets(d)
 		return h
 	}
-	h.Schema, h.ZeroThreshold, h.ZeroCount = min(d.scale, histogram.ExponentialSchemaMax), storedThreshold, d.zeroCount
-	if d.zeroThreshold > negligibleThreshold {
+	h.Schema, h.ZeroCount = min(d.scale, histogram.ExponentialSchemaMax), d.zeroCount
+	if d.zeroThreshold > 0 {
 		h.ZeroThreshold = d.zeroThreshold
+	}
+	if isOld && h.ZeroThreshold <= negligibleThreshold {
+		h.ZeroThreshold = histograms.FormerZero
 	}
 	shift := uint(d.scale - h.Schema)
 	h.PositiveSpans, h.PositiveBuckets = n.positive.of(d.positive, shift)

@@ -57,12 +57,14 @@ func TestResourcesWithoutAnIDGetAnInstance(t *testing.T) {
 		"k8s.namespace.name=n k8s.deployment.name=cart":                                "n/cart",
 		"sensor=kitchen": "kitchen",
 	} {
-		x := mustTranslate(t, Settings{}, counterOf(resource, ""))
-		require.Equal(t, []string{want, want}, instancesOf(x), "the counter and target_info of %s", resource)
+		for _, naming := range []Naming{formerNaming, {}} {
+			x := translateUnder(t, naming, counterOf(resource, ""))
+			require.Equal(t, []string{want, want}, instancesOf(x), "the counter and target_info of %s", resource)
+		}
 	}
 }
 
-func TestSeriesThatNeedNoInstanceKeepTheirLabels(t *testing.T) {
+func TestFormerSeriesThatNeedNoInstanceKeepTheirLabels(t *testing.T) {
 	const pod = "service.name=shop k8s.namespace.name=n k8s.pod.name=p k8s.pod.uid=9 host.name=p"
 	for name, c := range map[string]struct {
 		resource, point, promoted string
@@ -85,9 +87,10 @@ func TestSeriesThatNeedNoInstanceKeepTheirLabels(t *testing.T) {
 	} {
 		translator, hooks := NewTranslator(Settings{PromoteResourceAttributes: strings.Fields(c.promoted)}, 0), allowAll()
 		known := map[wire.SeriesKey]string{} // shared, so that equal keys would show
+		hooks.Naming = formerNaming
 		with, err := translate(translator, counterOf(c.resource, c.point), hooks, known)
 		require.NoError(t, err)
-		hooks.Instances.From = Never
+		hooks.Naming = withoutInstances
 		without, err := translate(translator, counterOf(c.resource, c.point), hooks, known)
 		require.NoError(t, err)
 		require.Equal(t, c.keeps, slices.EqualFunc(with.samples, without.samples, sample.equal), name)
@@ -115,21 +118,19 @@ func TestNothingCountsTwiceWhenInstancesBegin(t *testing.T) {
 	const now = testTime / millisecond
 	for name, c := range map[string]struct {
 		temporality uint64
-		since       Instances
+		since       Naming
 		instance    string
 		start       int64
 	}{
-		"a counter that started later":   {cumulativeTemporality, Instances{From: now - 2000}, "a", now - 1000},
-		"a counter that started earlier": {cumulativeTemporality, Instances{From: now}, "a", 0},
-		"a later delta":                  {deltaTemporality, Instances{From: now, EarlyDeltas: true}, "a", now - 1000},
-		"a delta that may be stored":     {deltaTemporality, Instances{From: now + 1, EarlyDeltas: true}, "", now - 1000},
-		"one that cannot be stored":      {deltaTemporality, Instances{From: now + 1}, "a", now - 1000},
+		"a counter that started later":   {cumulativeTemporality, Naming{InstancesFrom: now - 2000}, "a", now - 1000},
+		"a counter that started earlier": {cumulativeTemporality, Naming{InstancesFrom: now}, "a", 0},
+		"a later delta":                  {deltaTemporality, Naming{InstancesFrom: now, EarlyDeltas: true}, "a", now - 1000},
+		"a delta that may be stored":     {deltaTemporality, Naming{InstancesFrom: now + 1, EarlyDeltas: true}, "", now - 1000},
+		"one that cannot be stored":      {deltaTemporality, Naming{InstancesFrom: now + 1}, "a", now - 1000},
 	} {
-		hooks := allowAll()
-		hooks.Instances = c.since
+		c.since.IdentitiesFrom, c.since.FormerDeltasUntil = c.since.InstancesFrom, now+2
 		body := requestOf(attributesOf(1, "host.name=a"), metricOf("m", sum, c.temporality, numberPoint(fixed(2, testTime-1e9))))
-		x, err := translate(NewTranslator(Settings{}, 0), body, hooks, map[wire.SeriesKey]string{})
-		require.NoError(t, err)
+		x := translateUnder(t, c.since, body)
 		require.Equal(t, c.instance, instancesOf(x)[0], name)
 		require.Equal(t, c.start, x.samples[0].start, name)
 	}

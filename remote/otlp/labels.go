@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/prometheus/common/model"
@@ -120,16 +121,46 @@ func (b *labelBuilder) collectLocked(r *Request, m *metric) {
 		}
 	}
 	s := &r.scopes[m.scope]
+	b.addResourceLocked(s, &r.names[s.names], m.kind)
+}
+
+// addResourceLocked adds the labels from a resource and a scope to those from the attributes of b.point.
+func (b *labelBuilder) addResourceLocked(s *scope, names *resourceNames, kind metricKind) {
+	p := b.point
+	if p.exportsTarget && (p.hasDerivedInstance || s.hasTarget(model.InstanceLabel)) {
+		b.exportLocked(model.InstanceLabel, s)
+	}
+	if p.exportsTarget && s.hasTarget(model.JobLabel) {
+		b.exportLocked(model.JobLabel, s)
+	}
 	if len(s.promoted) > 0 {
 		b.list, b.spare = overlay(b.spare[:0], s.promoted, b.list), b.list
 	}
+	if len(names.added.labels) > 0 && !p.isFormer && kind != targetInfo { // which has all attributes
+		b.list, b.spare = overlay(b.spare[:0], names.added.labels, b.list), b.list
+	}
 	b.list, b.spare = overlay(b.spare[:0], b.list, s.target), b.list
-	if b.point.hasDerivedInstance {
-		b.list, b.spare = overlay(b.spare[:0], b.list, s.instance.labels), b.list
+	if p.hasDerivedInstance {
+		b.list, b.spare = overlay(b.spare[:0], b.list, names.instanceOf(p).labels), b.list
 	}
 	if len(s.own) > 0 {
 		b.list, b.spare = overlay(b.spare[:0], b.list, s.own), b.list
 	}
+}
+
+// exportLocked renames a label as a scrape does (scrape.resolveConflictingExposedLabels in Prometheus): it gets the
+// prefix exported_ until its name is free.
+func (b *labelBuilder) exportLocked(name string, s *scope) {
+	hasName := func(l label) bool { return l.name == name }
+	i := slices.IndexFunc(b.list, hasName)
+	if i < 0 {
+		return
+	}
+	for slices.ContainsFunc(b.list, hasName) || slices.ContainsFunc(s.promoted, hasName) {
+		name = model.ExportedLabelPrefix + name
+	}
+	b.list[i].name = name
+	slices.SortFunc(b.list, func(a, b label) int { return strings.Compare(a.name, b.name) })
 }
 
 // overlay merges two sorted lists. The upper one replaces labels of the lower one.

@@ -55,7 +55,9 @@ type point struct {
 	// size is the approximate length of the labels of one of its series.
 	size                int32
 	stale, hasExemplars bool
-	hasDerivedInstance  bool
+	// isFormer means that it has the labels of the formats before 20, and exportsTarget that its own job or instance
+	// collides with that of its resource.
+	hasDerivedInstance, isFormer, exportsTarget bool
 	// sender is that of a delta.
 	sender deltamark.Sender
 }
@@ -145,8 +147,8 @@ func (r *Request) parsePoints(s *scope, m *metric, data []byte, metricRule strin
 			metric: int32(len(r.metrics)), size: int32(size), stale: d.stale, hasExemplars: len(d.exemplars) > 0,
 		})
 		p := &r.points[len(r.points)-1]
-		if s.instance.missing != 0 && r.err == nil {
-			r.addInstance(p, m, &s.instance)
+		if r.err == nil {
+			r.namePoint(p, s, m)
 		}
 		r.countLabels(series, int(p.size))
 		if m.delta {

@@ -55,9 +55,10 @@ type labelName struct {
 	rule string
 	// promoted means that a resource attribute with this key is a label of all series.
 	promoted bool
-	// identifies and position are those of identityOf.
-	identifies identity
-	position   int
+	// These are the results of traitOf, formerThingOf and mayIdentify.
+	is, formerThing trait
+	position        int
+	mayIdentify     bool
 }
 
 // labelName translates an attribute's key.
@@ -86,7 +87,8 @@ func (t *Translator) labelName(key []byte) *labelName {
 	var err error
 	l.name, err = namer.Build(l.key)
 	l.hash, l.rule = hashString(l.name), ruleOf(err)
-	l.identifies, l.position = identityOf(l.key, l.name)
+	l.is, l.position = traitOf(l.key, l.name)
+	l.formerThing, l.mayIdentify = formerThingOf(l.key, l.is), mayIdentify(l.name)
 	if s.PromoteAllResourceAttributes {
 		l.promoted = !slices.Contains(s.IgnoreResourceAttributes, l.key)
 	} else {

@@ -45,14 +45,15 @@ import (
 //     cause a warning. All texts are our own.
 //  10. Requests over the limits in errors.go are rejected, and so are groups and tags of more than 32 bits.
 //     Fields that have no effect are not checked.
-//  11. A zero threshold that is not above 2^-128 becomes 1e-128.
+//  11. In a series from before format 20, a zero threshold that is not above 2^-128 becomes 1e-128. The comparison is of such series.
 //
 // Requests with one of the following are not compared; other tests cover them.
 //
 //  12. The values of a key that a list has twice are joined in their order. Prometheus does that only if it escapes
 //     names, and its sort is stable only up to 12 attributes.
 //  13. Deltas of a series that end in the same millisecond are merged.
-//  14. A resource without an instance id may get a derived instance. The comparison turns that off.
+//  14. A resource may get a derived instance and further labels, and a point's job and instance may be renamed. The comparison
+//     turns that off.
 type oracle struct {
 	storage.AppenderV2
 	translation
@@ -292,7 +293,7 @@ func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 		c.known = map[wire.SeriesKey]string{}
 	}
 	hooks := allowAll()
-	hooks.Instances.From = Never // 14
+	hooks.Naming = withoutInstances // 11, 14
 	cold, err := translate(c.translators[settings], body, hooks, map[wire.SeriesKey]string{})
 	if errors.Is(err, errTag) || errors.Is(err, ErrNesting) || err != nil && quorate.KindOf(err) == quorate.TooLarge { // 10
 		return err
@@ -343,8 +344,12 @@ func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 // checkInstances translates a body with derived instances. Equal keys must still mean equal labels, and no more points
 // may be rejected than without them.
 func (c *comparison) checkInstances(translator *Translator, body string, without *translation) error {
-	cold, err := translate(translator, body, allowAll(), map[wire.SeriesKey]string{})
-	warm, warmErr := translate(translator, body, allowAll(), c.known)
+	hooks := allowAll()
+	if len(body)%2 == 0 { // then some points of a resource have the former labels
+		hooks.Naming = Naming{IdentitiesFrom: testTime / millisecond, FormerDeltasUntil: testTime/millisecond + 1000, UsesStarts: true, ReplicaLabel: "zone"}
+	}
+	cold, err := translate(translator, body, hooks, map[wire.SeriesKey]string{})
+	warm, warmErr := translate(translator, body, hooks, c.known)
 	switch {
 	case err != nil || warmErr != nil:
 		return errors.Join(err, warmErr)

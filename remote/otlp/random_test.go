@@ -101,7 +101,7 @@ func (g generator) value(number uint64) string {
 func (g generator) attributes(number uint64, n int, likely ...string) []string {
 	var used []string
 	return g.upTo(n, func() string {
-		key := pick(g, append(likely, "a.b", "host.name", "zone")...)
+		key := pick(g, append(likely, "a.b", "host.name", "zone", "k8s.namespace.name")...)
 		if g.oneIn(3) {
 			key = pick(g, "a_b", "a-b", "a.c", "A", "1st", "_x", "x__y", "ü", "job", "instance", "le", "quantile", "__name__", "..name..",
 				"name", "version", "otel.scope.version", "otel_scope_host", "service_name", "", "__")

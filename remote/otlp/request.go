@@ -19,6 +19,7 @@ type Request struct {
 
 	// The records of what is accepted, in the order of the body. Each refers to one of the list before it.
 	labels  []label
+	names   []resourceNames
 	scopes  []scope
 	metrics []metric
 	points  []point
@@ -31,6 +32,8 @@ type Request struct {
 	// Scratch space.
 	ofResource, ofPoint, ofOther attributes
 	current                      dataPoint
+	namer                        namer
+	identityParts                []*attribute
 	text                         []byte
 	// recentNames is a cache in front of the Translator's, which needs a lock.
 	recentNames [256]*labelName
@@ -165,6 +168,7 @@ func (r *Request) reset() {
 	r.decoder, r.progress = decoder{}, progress{}
 	r.labels, r.scopes, r.metrics, r.points = cleared(r.labels), cleared(r.scopes), cleared(r.metrics), emptied(r.points)
 	r.values, r.text = emptied(r.values), emptied(r.text)
+	r.names, r.namer, r.identityParts = cleared(r.names), namer{}, cleared(r.identityParts[:cap(r.identityParts)])
 	r.part.reset()
 	r.builder.reset()
 	r.ofResource.reset()

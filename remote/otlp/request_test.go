@@ -196,12 +196,19 @@ func TestBucketsWithTheSameBoundAreOneSeries(t *testing.T) {
 	}
 }
 
-func TestOnlyAZeroThresholdThatMattersChangesTheStoredOne(t *testing.T) {
-	for sent, want := range map[float64]float64{0: 1e-128, 0x1p-128: 1e-128, -1: 1e-128, 0.001: 0.001} {
-		point := message(1, fixed(3, testTime), fixed(4, 2), fixed(7, 2), double(14, sent))
-		x := mustTranslate(t, Settings{}, requestOf("", metricOf("m", exponentialHistogram, cumulativeTemporality, point)))
-		if h, _, err := wire.DecodeHistogram([]byte(x.samples[0].histogram)); err != nil || h.ZeroThreshold != want {
-			t.Errorf("%v: %v, %v", sent, h, err)
+func TestAZeroThresholdIsKeptUnlessThatWouldLowerTheStoredOne(t *testing.T) {
+	const start = testTime/millisecond - 1000
+	for _, c := range []struct {
+		identitiesFrom int64
+		sent, want     float64
+	}{
+		{0, 0, 0}, {0, 0x1p-128, 0x1p-128}, {0, -1, 0}, {0, math.NaN(), 0}, {start, 0, 0},
+		{start + 1, 0, 1e-128}, {start + 1, 0x1p-128, 1e-128}, {start + 1, 0.001, 0.001}, {Never, 0, 1e-128},
+	} {
+		point := message(1, fixed(2, start*millisecond), fixed(3, testTime), fixed(4, 2), fixed(7, 2), double(14, c.sent))
+		x := translateUnder(t, Naming{IdentitiesFrom: c.identitiesFrom}, requestOf("", metricOf("m", exponentialHistogram, cumulativeTemporality, point)))
+		if h, _, err := wire.DecodeHistogram([]byte(x.samples[0].histogram)); err != nil || h.ZeroThreshold != c.want {
+			t.Errorf("%v: %v, %v", c, h, err)
 		}
 	}
 }

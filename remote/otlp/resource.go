@@ -24,8 +24,13 @@ type scope struct {
 	// key is the hash of the settings and the lists, and size their length in bytes.
 	key  wire.SeriesKey
 	size int
-	// instance is no part of key and size, since only some points get it.
-	instance derivedInstance
+	// names is a position in Request.names. Those labels are no part of key and size, since not all points get them.
+	names int32
+}
+
+// hasTarget reports whether the service's attributes give the label job or instance.
+func (s *scope) hasTarget(name string) bool {
+	return slices.ContainsFunc(s.target, func(l label) bool { return l.name == name })
 }
 
 // parseResource parses a ResourceMetrics.
@@ -37,9 +42,9 @@ func (r *Request) parseResource(message []byte) {
 	if rule := r.ofResource.rule; rule != "" {
 		r.warn("resource attribute: " + rule)
 	}
-	s, first := scope{key: r.translator.key}, len(r.points)
+	s, first := scope{key: r.translator.key, names: int32(len(r.names))}, len(r.points)
 	s.target = r.targetLabels(&s)
-	s.instance = r.deriveInstance(s.target)
+	r.nameResource(&s)
 	ofInfo := s
 	s.promoted = r.promotedLabels(&s)
 	f := r.fields(message)
@@ -49,7 +54,8 @@ func (r *Request) parseResource(message []byte) {
 		}
 	}
 	if len(r.points) > first {
-		r.addTargetInfo(ofInfo, message, r.points[first:])
+		record(r, &r.names, r.namer.resourceNames)
+		r.addTargetInfos(ofInfo, message, r.points[first:])
 	}
 }
 

@@ -29,15 +29,36 @@ func (s *timeSpan) add(t uint64) {
 	s.latest = max(s.latest, t)
 }
 
-// addTargetInfo records the current resource's target_info as a point that lasts from the earliest of its data
-// points to the latest. It has the derived instance if one of them has, so that a join finds it.
-func (r *Request) addTargetInfo(s scope, message []byte, points []point) {
-	var times timeSpan
-	derived := false
+// infoGroup is the points of a resource that share a target_info. It has the derived instance if one of them has.
+type infoGroup struct {
+	times             timeSpan
+	derived, isFormer bool
+}
+
+// addTargetInfos records a target_info of the current resource for each instance of its points, so that a join finds it.
+func (r *Request) addTargetInfos(s scope, message []byte, points []point) {
+	var plain, derived infoGroup
+	former := infoGroup{isFormer: true}
 	for i := range points {
-		times.add(points[i].time)
-		derived = derived || points[i].hasDerivedInstance
+		p, group := &points[i], &plain
+		if p.isFormer {
+			group = &former
+		} else if p.hasDerivedInstance {
+			group = &derived
+		}
+		group.times.add(p.time)
+		group.derived = group.derived || p.hasDerivedInstance
 	}
+	for _, group := range []infoGroup{former, plain, derived} {
+		if group.times.latest != 0 {
+			r.addTargetInfo(s, message, group)
+		}
+	}
+}
+
+// addTargetInfo records a target_info as a point that lasts from the earliest of its data points to the latest.
+func (r *Request) addTargetInfo(s scope, message []byte, group infoGroup) {
+	times, derived := group.times, group.derived
 	r.times.add(times.earliest)
 	r.times.add(times.latest)
 	l := &r.ofResource
@@ -47,10 +68,10 @@ func (r *Request) addTargetInfo(s scope, message []byte, points []point) {
 	}
 	record(r, &r.points, point{
 		key: mix(mixNumber(s.key, uint64(targetInfo)), l.hash), message: r.spanOf(message), start: times.earliest, time: times.latest,
-		metric: int32(len(r.metrics)), size: int32(s.size + l.size),
+		metric: int32(len(r.metrics)), size: int32(s.size + l.size), hasDerivedInstance: derived, isFormer: group.isFormer,
 	})
-	if derived {
-		s.instance.addTo(&r.points[len(r.points)-1])
+	if info := &r.points[len(r.points)-1]; derived {
+		r.namer.instanceOf(info).addTo(info)
 	}
 	record(r, &r.metrics, metric{kind: targetInfo, family: targetInfoFamily, help: targetInfoHelp, scope: int32(len(r.scopes)), infoPoint: int32(len(r.points) - 1)})
 	record(r, &r.scopes, s)

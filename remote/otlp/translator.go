@@ -50,8 +50,8 @@ type Hooks struct {
 	Reserve func(bytes int64) error
 	// AdmitDeltas is called once, if a valid body has a valid point with delta temporality. An error fails the request.
 	AdmitDeltas func() error
-	// Instances says which points get a derived instance.
-	Instances Instances
+	// Naming is that of the request's tenant.
+	Naming Naming
 }
 
 // Parse parses an ExportMetricsServiceRequest of less than 4 GiB. The body must not change until the Request is
