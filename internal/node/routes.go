@@ -180,12 +180,13 @@ func (t *routeTable) consoleRoutes() []route {
 // importRoutes returns the endpoints for samples in other formats than remote write.
 func (t *routeTable) importRoutes(writes *remote.Handler) []route {
 	config := intake.Config{
-		Write:       writes,
-		AdmitDeltas: t.handlers.Load().gated.admit,
-		Recheck:     func(r *http.Request) error { return t.listeners.access.Recheck(r, access.Write) },
-		Tenancy:     tenancyOf(t.settings),
-		Stopping:    t.status.interrupting,
-		Now:         t.options.Now,
+		Write:            writes,
+		AdmitDeltas:      t.handlers.Load().gated.admit,
+		Recheck:          func(r *http.Request) error { return t.listeners.access.Recheck(r, access.Write) },
+		Tenancy:          tenancyOf(t.settings),
+		Stopping:         t.status.interrupting,
+		Now:              t.options.Now,
+		LabelsLiveInflux: t.labelsLiveInflux,
 		Turn: func(r *http.Request, tenant string) (func(), error) {
 			// Other tenants may become active during a long body, so each turn gets its share anew.
 			payer := t.limits.payer(r.Context(), []string{tenant})

@@ -25,6 +25,8 @@ type Config struct {
 	Recheck func(r *http.Request) error
 	// Turn waits until a tenant's request may use a processor, and returns the function that ends the turn. It may be nil.
 	Turn func(r *http.Request, tenant string) (end func(), err error)
+	// LabelsLiveInflux reports whether live writes of InfluxDB get the labels of a dump. nil means that they do.
+	LabelsLiveInflux func() bool
 	// Tenancy says how requests name their tenant.
 	Tenancy tenancy.Config
 	// Stopping ends when the server stops. Requests without an end stop then.

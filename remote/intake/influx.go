@@ -57,7 +57,7 @@ const fieldBytes = 10
 const nameTagLabel = "influx_name"
 
 func beginInflux(s *stream, query url.Values) (func(), error) {
-	t := &influx{stream: s, context: influxContextOf(s.request, query)}
+	t := &influx{stream: s, context: influxContextOf(s, query)}
 	switch given := query.Get("precision"); given {
 	case "":
 	case "ns", "n":

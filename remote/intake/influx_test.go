@@ -23,7 +23,7 @@ func TestInfluxLines(t *testing.T) {
 			`cpu_on{cpu="0",host="a"} 1@1700000000000`, `cpu_off{cpu="0",host="a"} 0@1700000000000`,
 		}, ""},
 		"the time of arrival":           {"/write", "m v=1\nm v=2 \n", []string{`m_v{} 1`, `m_v{} 2`}, ""},
-		"the database as label":         {"/write?db=telegraf&rp=x", "m v=1\nm,db=own v=2", []string{`m_v{db="telegraf"} 1`, `m_v{db="own"} 2`}, ""},
+		"the database as label":         {"/write?db=telegraf&rp=", "m v=1\nm,db=own v=2", []string{`m_v{db="telegraf"} 1`, `m_v{db="own",influx_db="telegraf"} 2`}, ""},
 		"the bucket as label":           {"/api/v2/write?org=o&bucket=b", "m v=1", []string{`m_v{db="b"} 1`}, ""},
 		"a tag like a dump's label":     {"/write", "# CONTEXT-DATABASE:a\nm,influx_rp=x v=1", nil, `line 2: tag \"influx_rp\" has the name of a label`},
 		"extra labels":                  {"/write?extra_label=host=x", "m,host=a,A=1 v=1", []string{`m_v{A="1",host="x"} 1`}, ""},
@@ -89,7 +89,11 @@ func TestTheDatabasesOfADumpStayApart(t *testing.T) {
 		"a part of influx -import": {"/write?db=water&rp=year", "influxDB importer/1.8.10", "m v=1\nm,db=own v=2", []string{
 			`m_v{db="water",influx_rp="year"} 1`, `m_v{db="own",influx_db="water",influx_rp="year"} 2`,
 		}},
-		"a live sender": {"/write?db=water&rp=year", "Telegraf", "m v=1\nm,db=own,influx_rp=x v=2", []string{`m_v{db="water"} 1`, `m_v{db="own",influx_rp="x"} 2`}},
+		"a live sender": {"/write?db=water&rp=year", "Telegraf", "m v=1\nm,db=own v=2", []string{
+			`m_v{db="water",influx_rp="year"} 1`, `m_v{db="own",influx_db="water",influx_rp="year"} 2`,
+		}},
+		"the default policy": {"/write?db=water&rp=autogen", "Telegraf", "m v=1\nm,influx_rp=x v=2", []string{`m_v{db="water"} 1`, `m_v{db="water",influx_rp="x"} 2`}},
+		"a bucket":           {"/write?bucket=water/year", "Telegraf", "m v=1\nm,db=own v=2", []string{`m_v{db="water/year"} 1`, `m_v{db="own",influx_db="water/year"} 2`}},
 		"series of Prometheus": {"/write", "curl", "up,__name__=up,job=a value=1,max=2\nhourly,__name__=up,job=a value=3", []string{
 			`up{job="a"} 1`, `up_max{job="a"} 2`, `hourly_value{influx_name="up",job="a"} 3`,
 		}},
@@ -99,6 +103,16 @@ func TestTheDatabasesOfADumpStayApart(t *testing.T) {
 		if status != http.StatusNoContent || !slices.Equal(e.samples, tc.want) {
 			t.Errorf("%s: %d %s, stored are %q, want %q", name, status, text, e.samples, tc.want)
 		}
+	}
+}
+
+func TestLiveWritesKeepTheirLabelsUntilAllNodesAreUpgraded(t *testing.T) {
+	e := new(endpoint)
+	config := configFor(t, e)
+	config.LabelsLiveInflux = func() bool { return false }
+	status, text := post(t, intake.Influx(config), "/write?db=water&rp=year", strings.NewReader("m v=1\nm,db=own,influx_rp=x v=2"))
+	if want := []string{`m_v{db="water"} 1`, `m_v{db="own",influx_rp="x"} 2`}; status != http.StatusNoContent || !slices.Equal(e.samples, want) {
+		t.Errorf("%d %s, stored are %q, want %q", status, text, e.samples, want)
 	}
 }
 

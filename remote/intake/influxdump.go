@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 )
@@ -13,9 +12,9 @@ import (
 const (
 	// databaseLabel has the name of the database, unless the point has such a tag.
 	databaseLabel = "db"
-	// dumpDatabaseLabel has it then, for a point of a dump.
-	dumpDatabaseLabel = "influx_db"
-	// policyLabel has the retention policy of a point of a dump, unless that is defaultPolicy.
+	// otherDatabaseLabel has it then.
+	otherDatabaseLabel = "influx_db"
+	// policyLabel has the retention policy, unless that is defaultPolicy.
 	policyLabel   = "influx_rp"
 	defaultPolicy = "autogen"
 )
@@ -28,18 +27,20 @@ const influxDumpStart = "# DDL"
 // series may be in several of them.
 type influxContext struct {
 	database, policy []byte
-	dump             bool
+	// dump means that the points are from a dump. labelled means that they get the labels of one.
+	dump, labelled bool
 	// definitions means that the lines are the statements with which a dump begins.
 	definitions bool
 }
 
 // influxContextOf returns the context that a request names. `influx -import` sends a dump in many
 // requests, with the context as parameters (package importer/v8 of InfluxDB 1).
-func influxContextOf(r *http.Request, query url.Values) influxContext {
+func influxContextOf(s *stream, query url.Values) influxContext {
 	return influxContext{
 		database: []byte(cmp.Or(query.Get("db"), query.Get("bucket"))),
 		policy:   []byte(query.Get("rp")),
-		dump:     strings.HasPrefix(r.UserAgent(), "influxDB importer/"),
+		dump:     strings.HasPrefix(s.request.UserAgent(), "influxDB importer/"),
+		labelled: s.config.LabelsLiveInflux == nil || s.config.LabelsLiveInflux(),
 	}
 }
 
@@ -67,19 +68,22 @@ func (c *influxContext) label(tags *labelSet, hasDatabaseTag bool) error {
 	if !hasDatabaseTag {
 		tags.add(databaseLabel, view(c.database))
 	}
-	if !c.dump {
+	hasPolicy := len(c.policy) > 0 && string(c.policy) != defaultPolicy
+	hasOtherDatabase := hasDatabaseTag && len(c.database) > 0
+	addsLabels := c.labelled && (hasPolicy || hasOtherDatabase)
+	if !c.dump && !addsLabels {
 		return nil
 	}
 	var scratch [usualLabels]label
 	for _, l := range appendDecoded(scratch[:0], tags.encoded) {
-		if string(l.name) == dumpDatabaseLabel || string(l.name) == policyLabel {
-			return fmt.Errorf("tag %q has the name of a label that keeps the databases of a dump apart; rename it", string(l.name))
+		if string(l.name) == otherDatabaseLabel || string(l.name) == policyLabel {
+			return fmt.Errorf("tag %q has the name of a label that keeps databases and retention policies apart; rename it", string(l.name))
 		}
 	}
-	if hasDatabaseTag {
-		tags.add(dumpDatabaseLabel, view(c.database))
+	if hasOtherDatabase {
+		tags.add(otherDatabaseLabel, view(c.database))
 	}
-	if string(c.policy) != defaultPolicy {
+	if hasPolicy {
 		tags.add(policyLabel, view(c.policy))
 	}
 	return nil
