@@ -33,7 +33,13 @@ type fleetSender struct {
 	offset  time.Duration
 	started time.Time
 	total   int
+	// twin is a second process with an equal resource, or nil. It has no gauge. Both have the same writer.
+	twin   *fleetSender
+	writer *storedWriter
 }
+
+// storedWriter has the times of the last point that a series with two senders has accepted.
+type storedWriter struct{ started, at time.Time }
 
 // fleet is the senders of one tenant, with what they have counted.
 type fleet struct {
@@ -60,6 +66,13 @@ func drawFleet(rng *rand.Rand, n *Node, tenant string, kind senderKind) *fleet {
 		}
 		s.started, s.total = f.begin.Add(-time.Duration(1+rng.IntN(3600))*time.Second), rng.IntN(100_000)
 		f.senders = append(f.senders, s)
+	}
+	if s := f.senders[0]; rng.IntN(2) == 0 {
+		s.first, s.last, s.writer = 0, fleetTicks-1, new(storedWriter)
+		twin := *s
+		twin.thing, twin.total = new(*s.thing), rng.IntN(100_000)
+		twin.offset, twin.started = s.offset+7*time.Second, s.started.Add(-time.Hour)
+		s.twin = &twin
 	}
 	return f
 }
@@ -102,7 +115,8 @@ func (f *fleet) export(t *testing.T, metrics pmetric.Metrics) string {
 }
 
 // collect adds the points of a sender's tick, before which it may have restarted.
-func (f *fleet) collect(to pmetric.Metrics, s *fleetSender, tick int) {
+func (f *fleet) collect(t *testing.T, to pmetric.Metrics, s *fleetSender, tick int) {
+	t.Helper()
 	at := f.begin.Add(time.Duration(tick)*fleetInterval + s.offset)
 	since, events := at.Add(-fleetInterval), f.rng.IntN(3)
 	if tick > s.first && f.rng.IntN(4) == 0 {
@@ -112,10 +126,29 @@ func (f *fleet) collect(to pmetric.Metrics, s *fleetSender, tick int) {
 	s.total += events
 	f.events += events
 	resource, attributes := s.expand(s.resource), s.expand(s.point)
-	addSenderPoint(to, resource, "size", pmetric.AggregationTemporalityUnspecified, attributes, s.started, at, s.number)
-	addSenderPoint(to, resource, "requests", pmetric.AggregationTemporalityCumulative, attributes, s.started, at, s.total)
 	addSenderPoint(to, resource, "orders", pmetric.AggregationTemporalityDelta, attributes, since, at, events)
-	addSenderPoint(f.own, "", "own", pmetric.AggregationTemporalityCumulative, fmt.Sprint("sender=", s.number), s.started, at, s.total)
+	if isTwin := s.writer != nil && s.twin == nil; !isTwin {
+		addSenderPoint(to, resource, "size", pmetric.AggregationTemporalityUnspecified, attributes, s.started, at, s.number)
+	}
+	if s.writer != nil { // a request of its own shows whose point is rejected
+		to = pmetric.NewMetrics()
+	}
+	addSenderPoint(to, resource, "requests", pmetric.AggregationTemporalityCumulative, attributes, s.started, at, s.total)
+	if s.writer == nil || s.writer.accepts(t, s.started, at, f.export(t, to)) {
+		addSenderPoint(f.own, "", "own", pmetric.AggregationTemporalityCumulative, fmt.Sprint("sender=", s.number), s.started, at, s.total)
+	}
+}
+
+// accepts checks the answer to a point. The series may pass only to a process that has counted nothing before its last point.
+func (w *storedWriter) accepts(t *testing.T, started, at time.Time, objection string) bool {
+	t.Helper()
+	if !started.Equal(w.started) && started.Before(w.at) {
+		require.Contains(t, objection, "service.instance.id", "two processes write one series")
+		return false
+	}
+	require.Empty(t, objection)
+	w.started, w.at = started, at
+	return true
 }
 
 // run sends each tick in two batches. Some are sent again, as after a lost answer.
@@ -124,8 +157,8 @@ func (f *fleet) run(t *testing.T) {
 	for tick := range fleetTicks {
 		batches := []pmetric.Metrics{pmetric.NewMetrics(), pmetric.NewMetrics()}
 		for _, i := range f.rng.Perm(len(f.senders)) {
-			if s := f.senders[i]; s.first <= tick && tick <= s.last {
-				f.collect(batches[f.rng.IntN(2)], s, tick)
+			for s := f.senders[i]; s != nil && s.first <= tick && tick <= s.last; s = s.twin {
+				f.collect(t, batches[f.rng.IntN(2)], s, tick)
 			}
 		}
 		if f.rng.IntN(4) == 0 {
@@ -164,13 +197,14 @@ func (f *fleet) check(t *testing.T) {
 	}
 }
 
-// The oracle is what each sender has counted. A series of its own, which no resource names, gives the increases.
+// The oracle is what each sender has counted, without the points that an answer has rejected. A series of its own, which
+// no resource names, gives the increases.
 func TestProtocol51FleetsOfOTLPSendersAddUp(t *testing.T) {
 	t.Parallel()
 	s := testserver.Settings(t.TempDir())
 	s.MultiTenancy.Enabled = true
 	n := startNode(t, s)
-	for round := range testsize.Rounds(t, len(senderKinds)) {
+	for round := range testsize.Rounds(t, 2*len(senderKinds)) {
 		kind := senderKinds[round%len(senderKinds)]
 		t.Run(fmt.Sprintf("round %d", round), func(t *testing.T) {
 			f := drawFleet(rand.New(rand.NewPCG(testsize.Seed(t, 51), uint64(round))), n, fmt.Sprint("fleet", round), kind)

@@ -1,7 +1,6 @@
 package otlp
 
 import (
-	"slices"
 	"sort"
 
 	"github.com/prometheus/common/model"
@@ -22,8 +21,7 @@ func (r *Request) CumulativePoint(series int) (_ wire.CumulativePoint, ok bool) 
 		return wire.CumulativePoint{}, false
 	}
 	point := wire.CumulativePoint{First: sort.Search(series, func(i int) bool { return all[i].point == all[series].point })}
-	isService := slices.ContainsFunc(r.scopes[m.scope].target, func(l label) bool { return l.name == model.JobLabel })
-	if !isService {
+	if isService := r.scopes[m.scope].hasTarget(model.JobLabel); !isService {
 		point.Slack = receiverSlack
 	}
 	return point, true
