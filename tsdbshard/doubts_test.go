@@ -3,11 +3,13 @@ package tsdbshard
 import (
 	"math"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/model/wire"
 )
@@ -78,4 +80,39 @@ func sectionOf(histograms bool) wire.Section {
 		return wire.SectionHistograms
 	}
 	return wire.SectionFloats
+}
+
+// BenchmarkGuard applies the same scrapes to two shards in turn, with a guard and without one. No sample is doubtful.
+func BenchmarkGuard(b *testing.B) {
+	const series = 20_000
+	for name, start := range map[string]int64{"remote write": 0, "OTLP": 1} {
+		b.Run(name, func(b *testing.B) {
+			guards := [2]wire.Guard{0, wire.GuardAll}
+			var shards [2]*Shard
+			var cpu [2]time.Duration
+			var enc wire.Encoder
+			defs := definitionEntries(series)
+			for i := range shards {
+				shards[i] = benchShard(b, b.TempDir())
+				defer shards[i].Close()
+				applyAll(b, shards[i], defs)
+			}
+			round := 0
+			for ; b.Loop(); round++ {
+				batch := batchOf(1, 1)
+				for ref := range wire.SeriesRef(series) {
+					batch.floatRow(wire.ByRef(ref), int64(2+round)*1000, start, float64(round*int(ref)))
+				}
+				for _, i := range []int{round % 2, 1 - round%2} {
+					batch.Guard = guards[i]
+					entry := quorate.LogEntry{Index: uint64(2 + len(defs) + round), Data: enc.Append(nil, wire.KindWrite, batch.Append(nil))}
+					began := cpuTime(b)
+					applyAll(b, shards[i], []quorate.LogEntry{entry})
+					cpu[i] += cpuTime(b) - began
+				}
+			}
+			b.ReportMetric(float64(cpu[0].Nanoseconds())/float64(round*series), "plain-ns/sample")
+			b.ReportMetric(float64(cpu[1].Nanoseconds())/float64(round*series), "guarded-ns/sample")
+		})
+	}
 }

@@ -55,7 +55,7 @@ func markerAt(seconds int64) sample { return sample{noStart, seconds * second, t
 // senders write series of their own through all nodes in turn.
 type senders struct {
 	*Rig
-	t       *testing.T
+	t       testing.TB
 	writers []*writer.Writer
 	turn    int
 
@@ -67,7 +67,7 @@ type senders struct {
 	tally      ledger.Tally
 }
 
-func newSenders(t *testing.T, format quorate.Format) *senders {
+func newSenders(t testing.TB, format quorate.Format) *senders {
 	s := &senders{Rig: NewRigOf(t, 2), t: t, guard: wire.GuardAll}
 	s.Leader.Must(t, clusterstate.ActivateFormat{Format: format, Term: 1})
 	testwait.For(t, "the format", func() bool { return s.Client.Map().Format() == format })
@@ -402,4 +402,29 @@ func TestProtocol51WithoutReadsOnlyARivalHasToRetry(t *testing.T) {
 	require.Equal(t, quorate.Unavailable, quorate.KindOf(err), err)
 	require.ErrorContains(t, err, "yesterday is down")
 	require.Equal(t, byTime(all), s.stored(""))
+}
+
+// BenchmarkRival sends points that are all compared with half an hour of their series, as at the start of a bucket.
+func BenchmarkRival(b *testing.B) {
+	const series = 1000
+	s := newSenders(b, quorate.NewestFormat)
+	var names []string
+	for i := range series {
+		names = append(names, fmt.Sprint("_", i))
+	}
+	request := func(x sample) *wire.WriteRequest {
+		in := s.request(names, x)
+		in.Labels = points{in.Labels.(points).Sent, s, 1}
+		return in
+	}
+	for _, x := range exports(0, minute, 30*minute, minute) {
+		_, err := s.Append(b.Context(), s.Tenant, request(x))
+		require.NoError(b, err)
+	}
+	in := request(sample{start: 1, time: 30*minute + 1})
+	for b.Loop() {
+		result, _ := s.Append(b.Context(), s.Tenant, in)
+		require.Equal(b, series, result.Refused)
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*series), "ns/point")
 }
