@@ -58,7 +58,7 @@ func enterReadersDirectory(t *testing.T) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	files := map[string]string{"web.yml": "basic_auth_users: {a: $2a$04$" + strings.Repeat("a", 53) + "}"}
-	for _, name := range []string{"admin.token", "grafana.token", "prometheus.token", "grafana", "prometheus"} {
+	for _, name := range []string{"admin.token", "grafana.token", "prometheus.token", "grafana", "prometheus", "token"} {
 		files[name] = "qrt_" + strings.Repeat(name, 4)
 	}
 	for name, content := range files {

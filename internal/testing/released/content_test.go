@@ -24,8 +24,8 @@ import (
 
 const day = 24 * time.Hour
 
-// The first formats (docs/internals/format/formats.md) whose releases have the data of fillTenants and of fillColdDay.
-const tenantsFormat, archiveFormat = 4, 7
+// The first formats (docs/internals/format/formats.md) whose releases have the data of fillTenants, fillColdDay and fillOTLP.
+const tenantsFormat, archiveFormat, otlpFormat = 4, 7, 19
 
 // settings are those of every data directory. The data outlive any usual
 // retention, late samples stay in an overlay until a test seals it, and all of the
@@ -68,6 +68,30 @@ func fill(t *testing.T, servers []server, today time.Time) {
 	s.write(t, "lab", lab(today.Add(4*time.Hour))...)
 }
 
+// containerExport has a cumulative sum and a delta of a resource without an instance id.
+const containerExport = `{"resourceMetrics": [{
+	"resource": {"attributes": [
+		{"key": "service.name", "value": {"stringValue": "cart"}}, {"key": "k8s.pod.name", "value": {"stringValue": "cart-0"}},
+		{"key": "k8s.container.name", "value": {"stringValue": "app"}}, {"key": "container.id", "value": {"stringValue": "4f1c"}}]},
+	"scopeMetrics": [{"metrics": [
+		{"name": "cumulative", "sum": {"aggregationTemporality": 2, "isMonotonic": true,
+			"dataPoints": [{"startTimeUnixNano": "%[1]d", "timeUnixNano": "%[3]d", "asInt": "%[4]d"}]}},
+		{"name": "delta", "sum": {"aggregationTemporality": 1, "isMonotonic": true,
+			"dataPoints": [{"startTimeUnixNano": "%[2]d", "timeUnixNano": "%[3]d", "asInt": "%[4]d"}]}}]}]}]}`
+
+// fillOTLP writes an hour of today with start timestamps, marked deltas and a derived instance.
+func fillOTLP(t *testing.T, s server, today time.Time) {
+	t.Helper()
+	times := every5m(today.Add(time.Hour))
+	for i, at := range times[1:] {
+		body := fmt.Appendf(nil, containerExport, times[0].UnixNano(), times[i].UnixNano(), at.UnixNano(), 3+i)
+		testwait.Until(t, "OTLP to be stored", func() error {
+			status, text := s.request(t, "otlp", http.MethodPost, "/v1/metrics", body, "Content-Type", "application/json")
+			return answeredWell(t, status, text)
+		})
+	}
+}
+
 // fillColdDay writes a day, and waits until only the archive has it.
 func fillColdDay(t *testing.T, s server, home string, today time.Time) {
 	t.Helper()
@@ -103,6 +127,8 @@ func questions(today time.Time) []question {
 	}
 	ask("shop", "/api/v1/query_range", "query", "count_over_time(http_requests_total[1d])", "start", instant(today.Add(-day)), "end", instant(today.Add(day)), "step", "21600")
 	ask("cold", "/api/v1/query", "query", `{__name__=~".+"}[6d]`, "time", instant(today))
+	ask("otlp", "/api/v1/query", "query", `{__name__=~".+"}[1d]`, "time", instant(today.Add(day-time.Millisecond)))
+	ask("otlp", "/api/v1/query", "query", "increase(delta_total[2h])", "time", instant(today.Add(2*time.Hour)))
 	ask("killed", "/api/v1/query", "query", `{__name__=~".+"}[1d]`, "time", instant(today.Add(day-time.Millisecond)))
 	for _, tenant := range []string{"shop", "lab", "old"} {
 		ask(tenant, "/api/v1/metadata")

@@ -13,7 +13,7 @@
 //
 // From format 4 on, the data have limits, aliases, a deleted tenant, tokens, an HA
 // election, rules and a forwarder. From format 7 on, the stopped node has an archive
-// and a cold day.
+// and a cold day. From format 19 on, the data have points of OTLP, with deltas.
 //
 // testdata/surface describes the last release:
 //

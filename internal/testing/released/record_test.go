@@ -122,6 +122,9 @@ func (r release) recordData(t *testing.T, name string, end func(*testing.T, []*p
 	if r.format >= tenantsFormat {
 		fillTenants(t, servers[0], home, r.today)
 	}
+	if r.format >= otlpFormat {
+		fillOTLP(t, servers[0], r.today)
+	}
 	if archived {
 		fillColdDay(t, servers[0], home, r.today)
 	}

@@ -157,6 +157,7 @@ POST /api/v1/admin/retention/confirm policy=year
 GET /api/v1/admin/leftovers
 POST /api/v1/admin/tokens/create-confined name=dev scopes=read tenant=team-b selector={env="dev"}
 GET /api/v1/admin/archive/forks
+POST /api/v1/admin/tenants/clean-tombstones tenant=team-b
 `
 
 // bodyOf returns what is sent to a route.

@@ -35,13 +35,13 @@ func TestMain(m *testing.M) {
 }
 
 // lastRelease is the version whose routes, commands and settings are in surfaceFolder.
-const lastRelease = "a321674"
+const lastRelease = "9e269477"
 
 const surfaceFolder = "testdata/surface"
 
 // releases returns the newest format of each released version.
 func releases() map[string]int {
-	return map[string]int{"f539000": 1, "3b92ae6": 4, "044eced": 7, "33031ba": 9, "8e3661b": 13, lastRelease: 17}
+	return map[string]int{"f539000": 1, "3b92ae6": 4, "044eced": 7, "33031ba": 9, "8e3661b": 13, heldRelease: 17, lastRelease: 19}
 }
 
 // heldRelease also has data of clusters that were held at an older format.
