@@ -20,16 +20,22 @@ func buildQuorate(t *testing.T) string {
 }
 
 // lastRelease is the commit from which users upgrade.
-const lastRelease = "a321674"
+const lastRelease = "9e269477"
 
 // buildLastRelease returns the path of that release's server. It needs the repository's history.
 func buildLastRelease(t *testing.T) string {
 	t.Helper()
-	if path := os.Getenv("QUORATE_RELEASED_BINARY"); path != "" {
+	return buildRelease(t, lastRelease, "QUORATE_RELEASED_BINARY")
+}
+
+// buildRelease returns the path of a commit's server, or the one that an environment variable names.
+func buildRelease(t *testing.T, commit, variable string) string {
+	t.Helper()
+	if path := os.Getenv(variable); path != "" {
 		return path
 	}
 	dir := t.TempDir()
-	build(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), lastRelease)
+	build(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), commit)
 	build(t, dir, "tar", "-xf", "source.tar")
 	build(t, dir, "go", "build", "-o", "released", "./cmd/quorate")
 	return filepath.Join(dir, "released")

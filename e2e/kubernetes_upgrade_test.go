@@ -17,17 +17,20 @@ const (
 	closedValues  = ",config.access.required=true,config.peer.allow_plaintext=false"
 )
 
+// openRelease is the commit of 0.6.0, the last release whose chart requires neither tokens nor TLS.
+const openRelease = "a321674"
+
 func releasedChart(t *testing.T) string {
 	t.Helper()
 	source := t.TempDir()
-	mustRun(t, "..", "sh", "-c", `git archive "$0" packaging/helm alerts dashboards | tar -x -C "$1"`, lastRelease, source)
+	mustRun(t, "..", "sh", "-c", `git archive "$0" packaging/helm alerts dashboards | tar -x -C "$1"`, openRelease, source)
 	return source + "/packaging/helm/quorate"
 }
 
 // The steps are those of "Close an open cluster" in docs/kubernetes.md. The writers fail the test at a 401.
-func TestKubernetesClosesAnInstallationOfTheLastRelease(t *testing.T) {
-	released := buildLastRelease(t)
-	if !inParallelNetwork(t, "QUORATE_RELEASED_BINARY="+released) {
+func TestKubernetesClosesAnInstallationOfAnOpenRelease(t *testing.T) {
+	released := buildRelease(t, openRelease, "QUORATE_OPEN_BINARY")
+	if !inParallelNetwork(t, "QUORATE_OPEN_BINARY="+released) {
 		return
 	}
 	k := startKubernetes(t)
@@ -96,9 +99,9 @@ func TestKubernetesClosesAnInstallationOfTheLastRelease(t *testing.T) {
 }
 
 // Argo CD renders the chart without the cluster. It applies the admission policy first, because of its sync wave.
-func TestKubernetesClosesASingleNodeOfTheLastReleaseUnderHelmTemplate(t *testing.T) {
-	released := buildLastRelease(t)
-	if !inParallelNetwork(t, "QUORATE_RELEASED_BINARY="+released) {
+func TestKubernetesClosesASingleNodeOfAnOpenReleaseUnderHelmTemplate(t *testing.T) {
+	released := buildRelease(t, openRelease, "QUORATE_OPEN_BINARY")
+	if !inParallelNetwork(t, "QUORATE_OPEN_BINARY="+released) {
 		return
 	}
 	k := startKubernetes(t)

@@ -8,7 +8,8 @@ import (
 )
 
 // A cluster of the last release is upgraded node by node, as docs/upgrading.md says, while clients
-// write floats and histograms and read them. Each mix of versions also loses a node for a while.
+// write floats and histograms and read them. HA pairs and a sender of OTLP write too, and some of their
+// series change their labels with the format. Each mix of versions also loses a node for a while.
 // It compiles a second server, so CI leaves it out (`make upgrade`).
 func TestAClusterOfTheLastReleaseIsUpgradedUnderLoad(t *testing.T) {
 	today := buildQuorate(t)
@@ -22,6 +23,7 @@ func TestAClusterOfTheLastReleaseIsUpgradedUnderLoad(t *testing.T) {
 	}
 	checked := newChecker(l)
 	defer checked.watch(t.Context(), c.nodes)()
+	senders := startUpgradedSenders(t, c)
 
 	var gaps []time.Duration
 	for i, s := range c.nodes {
@@ -56,6 +58,7 @@ func TestAClusterOfTheLastReleaseIsUpgradedUnderLoad(t *testing.T) {
 		c.awaitFormat(t, newest)
 		l.awaitRound(t)
 	})
+	senders.finish(t, c.nodes[0])
 	c.awaitEqualReplicas(t, 3)
 	report(t, c, l, gaps)
 	found := checked.verdict()
