@@ -37,28 +37,23 @@ type steadySender struct {
 	body func(at int64) []byte
 	// first is the time (ms) of the first request.
 	first int64
-
-	mu    sync.Mutex
+	// acked has the times of the requests that have got a 2xx. Read it after run has returned.
 	acked []int64
 }
 
 // run turns to the next node with each attempt, so that both versions get requests.
 func (s *steadySender) run(ctx context.Context, nodes []string) error {
-	for at, attempt := s.first, 0; ; attempt++ {
+	for at, attempt := s.first, 0; ctx.Err() == nil; attempt++ {
 		pause(ctx, max(time.Until(time.UnixMilli(at)), 50*time.Millisecond))
-		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the test has stopped the sender
-		}
 		switch status, text := s.post(ctx, nodes[attempt%len(nodes)], at); {
 		case status == 0 || status == http.StatusServiceUnavailable:
 		case status/100 != 2 || bytes.Contains(text, []byte("rejectedDataPoints")):
 			return fmt.Errorf("%s at %d: %d %s", s.path, at, status, text)
 		default:
-			s.mu.Lock()
 			s.acked, at = append(s.acked, at), at+sendersInterval
-			s.mu.Unlock()
 		}
 	}
+	return nil
 }
 
 // post returns status 0 if no whole answer has come.
@@ -79,13 +74,6 @@ func (s *steadySender) post(ctx context.Context, node string, at int64) (status 
 		return 0, nil
 	}
 	return resp.StatusCode, text
-}
-
-// acknowledged returns the times of the requests that have got a 2xx.
-func (s *steadySender) acknowledged() []int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.acked)
 }
 
 // newScraper returns a server of a pair. It sends up, and a counter whose value is its time. Names and values of
@@ -186,9 +174,9 @@ func (u *upgradedSenders) finish(t *testing.T, s *server) {
 	}
 	operated := storedTimes(t, s, "operated_total", "prometheus_replica")
 	for i := range 2 {
-		checkJoined(t, "the pair with __replica__", u.pair[i].acknowledged(), paired[""], nil)
+		checkJoined(t, "the pair with __replica__", u.pair[i].acked, paired[""], nil)
 		own := operated[operatorsPod(i)]
-		checkJoined(t, "the operator's pair", u.operators[i].acknowledged(), operated[""], own)
+		checkJoined(t, "the operator's pair", u.operators[i].acked, operated[""], own)
 		if joined := operated[""]; len(own) == 0 || own[len(own)-1] >= joined[len(joined)-1] {
 			t.Errorf("%s has not changed from its own series to the joined one", operatorsPod(i))
 		}
@@ -220,7 +208,7 @@ func (u *upgradedSenders) checkContainer(t *testing.T, s *server) {
 				copies[at]++
 			}
 		}
-		for _, at := range u.container.acknowledged() {
+		for _, at := range u.container.acked {
 			if copies[at] == 0 || copies[at] > most {
 				t.Errorf("the point of %s at %d is stored %d times", metric, at, copies[at])
 			}
