@@ -34,7 +34,7 @@ func (l *listeners) bind(ctx context.Context, s *config.Config, live *config.Liv
 	}
 	if l.public, err = httpserver.Listen(ctx, httpserver.Config{
 		Name: "http.listen", Address: s.HTTP.Listen, WebConfigFile: s.HTTP.WebConfigFile, Hosts: config.Split(s.HTTP.AllowedHosts),
-		WrongHost: l.writes.noteWrongHost, Wrap: new(remote.Pacer).Pace, RequiresCredentials: func() bool { return l.access.Required() },
+		Wrap: new(remote.Pacer).Pace, RequiresCredentials: func() bool { return l.access.Required() },
 		AuthenticateProbes: s.HTTP.AuthenticateProbes, Identify: func(r *http.Request) error { return l.access.Identify(r) }, Ready: l.status.ready, Connections: connections, Logger: o.Logger,
 	}); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
@@ -157,6 +158,40 @@ func TestAnotherSitesNameReachesNothingWithoutCredentials(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, http.StatusUnauthorized, statusFor("pages.example:9240", http.MethodGet, query))
 	require.Equal(t, http.StatusForbidden, statusFor("pages.example:9240", http.MethodGet, n.AdminAddr()+"/"))
+}
+
+func TestASenderLosesNothingByAHostName(t *testing.T) {
+	t.Parallel()
+	testserver.Allow503(t)
+	for hosts, wantWrite := range map[string]int{"": http.StatusNoContent, "metrics.example.com": http.StatusServiceUnavailable} {
+		s := testserver.Settings(t.TempDir())
+		s.HTTP.AllowedHosts, s.HTTP.EnableAdminAPI = hosts, true
+		n := startNode(t, s)
+		statusFor := func(path, body string, header ...string) int {
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+n.HTTPAddr()+path, strings.NewReader(body))
+			require.NoError(t, err)
+			r.Host = "host.docker.internal:9240"
+			if header != nil {
+				r.Header.Set(header[0], header[1])
+			}
+			answer, err := http.DefaultClient.Do(r)
+			require.NoError(t, err)
+			require.NoError(t, answer.Body.Close())
+			return answer.StatusCode
+		}
+		for path, body := range map[string]string{"/api/v1/write": "\x00", "/api/v1/import/prometheus/": "sent 1\n", "/write": "sent v=1\n"} {
+			require.Equal(t, wantWrite, statusFor(path, body), path)
+		}
+		for _, header := range [][]string{{"Origin", "http://host.docker.internal:9240"}, {"Origin", "null"}, {"Sec-Fetch-Site", "same-origin"}, {"User-Agent", "Mozilla/5.0"}} {
+			require.Equal(t, http.StatusForbidden, statusFor("/api/v1/import/prometheus", "planted 1\n", header...), header)
+		}
+		for _, path := range []string{"/api/v1/query?query=sent", "/api/v1/read", "/config/v1/rules/page", "/api/v1/admin/flush", "/write/../api/v1/labels"} {
+			require.Equal(t, http.StatusForbidden, statusFor(path, ""), path)
+		}
+		soon := testserver.Now().Add(time.Minute).UnixMilli()
+		require.Empty(t, n.client().Query(t, "", "planted", soon))
+		require.Equal(t, hosts == "", len(n.client().Query(t, "", "sent", soon)) == 1)
+	}
 }
 
 func TestTheAdminAPIIsOnThePublicListenerOnlyWhenAskedFor(t *testing.T) {

@@ -255,6 +255,9 @@ func (t *routeTable) publicHandler(writes *remote.Handler) *http.ServeMux {
 		if r.pattern == console.PrometheusPath && t.settings.HTTP.Console {
 			handler = console.OpenPrometheusLink(handler) // before the guard, since a reader may not write
 		}
+		if r.protocol != "" {
+			handler = t.listeners.writes.marked(r, handler)
+		}
 		mux.Handle(r.pattern, handler)
 	}
 	return mux

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/base/httpserver"
 	"github.com/quorate/quorate/internal/base/instruments"
 	"github.com/quorate/quorate/internal/model/writepath"
 	"github.com/quorate/quorate/internal/ops/problems"
@@ -63,12 +63,12 @@ func (c writeResults) counted(protocol writeProtocol, next http.Handler) http.Ha
 	})
 }
 
-// noteWrongHost notes a request that http.allowed_hosts has rejected. It has reached no route, so only
-// remote write is known as a write.
-func (c writeResults) noteWrongHost(r *http.Request) {
-	if r.Header.Get(quorate.RemoteWriteVersionHeader) != "" {
-		c.denials.Note(c.now(), r.RemoteAddr, http.StatusForbidden)
-	}
+// marked tells the listener that a route stores samples. What the listener refuses counts as failed.
+func (c writeResults) marked(r route, next http.Handler) httpserver.Write {
+	return httpserver.Write{Handler: next, Refuse: func(w http.ResponseWriter, request *http.Request, err error) {
+		c.requests.WithLabelValues(string(r.protocol), "failed").Inc()
+		r.refuse(w, request, err)
+	}}
 }
 
 // denied returns the clients whose writes have lately got a 401 or 403.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/httperror"
 )
 
@@ -63,6 +64,50 @@ func (s *Server) allowsHost(r *http.Request) bool {
 	}
 	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
 	return hasCertificate || s.config.RequiresCredentials()
+}
+
+// Write marks the handler of a route that stores samples. A sender drops them after a 403, so only a web page
+// gets one for its Host header. Other senders may use any name, unless Config.Hosts lists the names. Then they
+// get an error of kind Unavailable, and repeat the request until the name is listed.
+type Write struct {
+	http.Handler
+
+	// Refuse writes an error in the form of the route.
+	Refuse func(http.ResponseWriter, *http.Request, error)
+}
+
+// admitWrite reports whether a request passes as a Write, although its Host is not allowed. It answers all others.
+func (s *Server) admitWrite(w http.ResponseWriter, r *http.Request) bool {
+	section, _, _ := strings.Cut(s.config.Name, ".")
+	reason := fmt.Sprintf("Host header %q is not allowed; add the name to the server's setting %s.allowed_hosts", r.Host, section)
+	if mayBeFromPage(r) {
+		httperror.Write(w, http.StatusForbidden, "forbidden", reason)
+		return false
+	}
+	routes := s.awaitHandler(r)
+	if routes == nil {
+		s.refuseStarting(w, r)
+		return false
+	}
+	switch write, ok := routes.handlerOf(r).(Write); {
+	case !ok:
+		httperror.Write(w, http.StatusForbidden, "forbidden", reason)
+	case len(s.hosts.names) > 0:
+		write.Refuse(w, r, quorate.Errorf(quorate.Unavailable, "%s", reason))
+	default:
+		return true
+	}
+	return false
+}
+
+// mayBeFromPage reports whether a browser may have sent a request. It adds Origin to every POST and PUT, and no
+// script can prevent that (Fetch standard, "append a request Origin header"). Old browsers leave it out of forms,
+// but a form cannot change User-Agent.
+func mayBeFromPage(r *http.Request) bool {
+	if r.Method != http.MethodPost && r.Method != http.MethodPut {
+		return true
+	}
+	return r.Header["Origin"] != nil || r.Header["Sec-Fetch-Site"] != nil || strings.HasPrefix(r.UserAgent(), "Mozilla/")
 }
 
 // SameOrigin refuses requests that a browser sends for a page of another site: those

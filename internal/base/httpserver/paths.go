@@ -12,14 +12,22 @@ import (
 type tolerant struct{ mux *http.ServeMux }
 
 // ServeHTTP serves a request with a cleaned path.
-func (t tolerant) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (t tolerant) ServeHTTP(w http.ResponseWriter, r *http.Request) { t.mux.ServeHTTP(w, t.trimmed(r)) }
+
+// handlerOf returns the handler to which ServeHTTP passes a request.
+func (t tolerant) handlerOf(r *http.Request) http.Handler {
+	handler, _ := t.mux.Handler(t.trimmed(r))
+	return handler
+}
+
+func (t tolerant) trimmed(r *http.Request) *http.Request {
 	if path := r.URL.Path; len(path) > 1 && strings.HasSuffix(path, "/") {
 		// The pattern of a directory, such as /debug/pprof/, ends with a slash.
 		if _, pattern := t.mux.Handler(r); !strings.HasSuffix(pattern, path) {
-			r = withURL(r, trimSlash(r.URL))
+			return withURL(r, trimSlash(r.URL))
 		}
 	}
-	t.mux.ServeHTTP(w, r)
+	return r
 }
 
 // cleaned returns the request with a path without repeated slashes and dots.

@@ -81,9 +81,8 @@ type Config struct {
 	// Hosts are the allowed names in the Host header besides IP addresses and
 	// localhost; "*.example.com" matches all names below it. If it is empty, all are
 	// allowed, unless the server is Private, or is on loopback and authenticates nobody.
+	// A Write has its own rule.
 	Hosts []string
-	// WrongHost is told of each request that gets a 403 for its Host header. It may be nil.
-	WrongHost func(*http.Request)
 	// Wrap returns the handler that takes all requests in place of the Server's own, also during a start. It may be nil.
 	Wrap   func(http.Handler) http.Handler
 	Logger *slog.Logger
@@ -96,8 +95,8 @@ type Server struct {
 	socket  net.Listener
 	server  *http.Server
 	web     *webFile
-	tls     *webTLS                      // nil for plain HTTP
-	handler atomic.Pointer[http.Handler] // nil until Handle
+	tls     *webTLS                  // nil for plain HTTP
+	handler atomic.Pointer[tolerant] // nil until Handle
 	// begun is closed by Handle, or when a server ends without it.
 	begun     chan struct{}
 	beginOnce sync.Once
@@ -168,11 +167,7 @@ func (s *Server) Address() string { return s.socket.Addr().String() }
 // Handle sets the handler for all requests. Until then, requests wait for a while and
 // then get a 503.
 func (s *Server) Handle(mux *http.ServeMux) {
-	var handler http.Handler = tolerant{mux}
-	if s.config.Private {
-		handler = SameOrigin(handler)
-	}
-	s.handler.Store(&handler)
+	s.handler.Store(&tolerant{mux})
 	s.begin()
 }
 
@@ -182,7 +177,7 @@ func (s *Server) begin() { s.beginOnce.Do(func() { close(s.begun) }) }
 //
 // A gRPC call does not wait. A starting node asks its last peer address whether another process of it runs
 // there, and waits while that address is silent. By now, the address may be that of this server.
-func (s *Server) awaitHandler(r *http.Request) *http.Handler {
+func (s *Server) awaitHandler(r *http.Request) *tolerant {
 	if handler := s.handler.Load(); handler != nil || mayBeGRPC(r) {
 		return handler
 	}
@@ -253,11 +248,7 @@ func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 	case surplus && !probe:
 		httperror.Refuse(w, quorate.Errorf(quorate.Unavailable, "all connections that the limit of open files allows are busy; retry later"))
 		return
-	case !s.allowsHost(r):
-		if s.config.WrongHost != nil {
-			s.config.WrongHost(r)
-		}
-		httperror.Write(w, http.StatusForbidden, "forbidden", fmt.Sprintf("Host header %q is not allowed; add the name to the server's setting %s", r.Host, s.hostsSetting()))
+	case !s.allowsHost(r) && !s.admitWrite(w, r):
 		return
 	}
 	if err := s.web.admit(w, r); err != nil {
@@ -273,19 +264,20 @@ func (s *Server) serveAny(w http.ResponseWriter, r *http.Request) {
 	s.serveStarted(w, r)
 }
 
-// hostsSetting returns the name of the allowed_hosts setting for this address.
-func (s *Server) hostsSetting() string {
-	section, _, _ := strings.Cut(s.config.Name, ".")
-	return section + ".allowed_hosts"
+// serveStarted passes a request to the handler, unless the start takes too long.
+func (s *Server) serveStarted(w http.ResponseWriter, r *http.Request) {
+	switch handler := s.awaitHandler(r); {
+	case handler == nil:
+		s.refuseStarting(w, r)
+	case s.config.Private:
+		slowclient.Serve(w, r, SameOrigin(handler), connOfRequest(r).reset)
+	default:
+		slowclient.Serve(w, r, handler, connOfRequest(r).reset)
+	}
 }
 
-// serveStarted passes a request to the handler. If the start takes too long, the request
-// is refused; only known senders get the reason.
-func (s *Server) serveStarted(w http.ResponseWriter, r *http.Request) {
-	if handler := s.awaitHandler(r); handler != nil {
-		slowclient.Serve(w, r, *handler, connOfRequest(r).reset)
-		return
-	}
+// refuseStarting answers a request for which the start has taken too long. Only known senders get the reason.
+func (s *Server) refuseStarting(w http.ResponseWriter, r *http.Request) {
 	why := "it starts"
 	if err := s.config.Ready(); err != nil && s.config.Identify(r) == nil {
 		why = err.Error()

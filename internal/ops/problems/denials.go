@@ -27,7 +27,7 @@ const namedClients = 5
 func (f *finder) denials() {
 	for status, remedy := range map[int]struct{ todo, command string }{
 		http.StatusUnauthorized: {"Give the sender a valid token or password, and the tenant's header if that is required.", "quorate ctl tokens list"},
-		http.StatusForbidden:    {"Give the sender a token with the scope write for its tenant, and check http.allowed_hosts.", "quorate ctl tokens list"},
+		http.StatusForbidden:    {"Give the sender a token with the scope write for its tenant.", "quorate ctl tokens list"},
 		http.StatusNotFound:     {"Correct the sender's URL or tenant, or create or recover that tenant.", "quorate ctl tenants list"},
 	} {
 		p := Problem{
