@@ -236,7 +236,7 @@ func TestThePodsFitTheServer(t *testing.T) {
 	for _, m := range pod.Mounts {
 		mounts = append(mounts, m.Path)
 	}
-	if want := []string{settings.DataDir, "/etc/quorate", "/tmp", settings.Ruler.Directory + "/quorate-rules",
+	if want := []string{settings.DataDir, "/etc/quorate", "/tmp", settings.Ruler.Directory + "/anonymous/quorate-rules",
 		filepath.Dir(settings.Peer.CertFile), filepath.Dir(settings.Access.TokensFile)}; !slices.Equal(mounts, want) {
 		t.Errorf("the pod mounts %q, want %q", mounts, want)
 	}

@@ -28,7 +28,7 @@ func clusterSettings(c *Config) []setting {
 			textValue{&p.KeyFile, "path", "a PEM file, or empty", anyText}},
 		{"peer.ca_file", "The authorities of the nodes' certificates. They should sign nothing else.",
 			textValue{&p.CAFile, "path", "a PEM file, or empty", anyText}},
-		{"cluster.join", "The `peer` addresses at which the node [finds its cluster](cluster.md#on-several-machines). Empty founds a cluster of one, which others can join.",
+		{"cluster.join", "The `peer` addresses at which the node [finds its cluster](cluster.md#on-several-machines). Empty founds a cluster of one, which others can join, unless a running cluster knows this name and address.",
 			list{textValue{&m.Join, "addresses", "`host:port,host:port,…`, or empty", listOf(checkAddress)}}},
 		{"cluster.expect", "How many nodes with the same `cluster.join` must meet to found a cluster: more than half of those that it resolves to. A node that finds a cluster joins it. 0 never founds one.",
 			countValue{&m.Expect, 0, 9}},

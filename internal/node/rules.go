@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -184,8 +185,8 @@ func (s *ruleService) ruleRoutes(signed func(http.Handler) http.Handler) (routes
 	return routes
 }
 
-func ruleDirectory(s *config.Config) ruledir.Directory {
-	return ruledir.Directory{Path: s.Ruler.Directory, ByTenant: s.MultiTenancy.Enabled}
+func ruleDirectory(s *config.Config, defaultTenant func() string) ruledir.Directory {
+	return ruledir.Directory{Path: s.Ruler.Directory, ByTenant: s.MultiTenancy.Enabled, DefaultTenant: defaultTenant}
 }
 
 // CheckAlerting returns the error with which a node would not start for its Alertmanagers. It sends no request.
@@ -216,20 +217,21 @@ func CheckRuleFiles(ctx context.Context, s *config.Config, declared registry.Fil
 		}
 		return known[tenant]
 	}
-	err = ruleDirectory(s).Check(ctx, ruler.Permit{
+	err = ruleDirectory(s, func() string { return s.MultiTenancy.DefaultTenant }).Check(ctx, ruler.Permit{
 		Format: func() quorate.Format { return cmp.Or(quorate.Format(s.Cluster.HoldFormat), quorate.NewestFormat) },
 		Limits: func(_ context.Context, tenant string) (*limits.Limits, error) { return limitsOf(tenant), nil },
 		Expression: func(ctx context.Context, tenant, expression string) error {
 			return promql.CheckFunctions(ctx, s.Query.ExperimentalFunctions, limitsOf(tenant).Functions, expression)
 		},
-	})
+	}, slices.Collect(maps.Keys(declared.Tenants)))
 	return warnings, err
 }
 
 // newRuleLoader returns what follows the rule directory.
 func (s *ruleService) newRuleLoader(o Options) (*ruledir.Loader, error) {
 	return ruledir.New(ruledir.Config{
-		Directory: ruleDirectory(s.settings), Metadata: s.meta.Client, Tenants: liveTenantNames(s.meta.Client, s.live),
+		Directory: ruleDirectory(s.settings, func() string { return s.live.Current().MultiTenancy.DefaultTenant }),
+		Metadata:  s.meta.Client, Tenants: liveTenantNames(s.meta.Client, s.live),
 		Permit: s.permit(), Self: s.self, Peers: s.port, Leads: func() bool { return s.meta.Leader() == s.self },
 		Now: o.Now, Logger: o.Logger, Registerer: o.Registry,
 	})

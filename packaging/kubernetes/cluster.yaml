@@ -156,7 +156,7 @@ spec:
         - name: tmp
           mountPath: /tmp
         - name: rules-0
-          mountPath: "/etc/quorate-rules/quorate-rules"
+          mountPath: "/etc/quorate-rules/anonymous/quorate-rules"
         - name: peer-tls
           mountPath: /etc/quorate-peer-tls
         - name: tokens

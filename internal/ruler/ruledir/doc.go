@@ -9,5 +9,7 @@
 //     or two versions of a ConfigMap.
 //   - The groups of an invalid or unreadable file stay. Each stored group names its file, so that
 //     holds after a restart too.
+//   - The files of a subdirectory belong to the tenant that it names, and wait if there is none. Only
+//     while the default tenant is the only one do they belong to that.
 //   - A group of the API is never removed. A file takes it over only if it has the same rules.
 package ruledir

@@ -31,7 +31,8 @@ type cluster struct {
 	nodes  []*node
 	leader *node
 	// limits are those of each tenant.
-	limits limits.Limits
+	limits        limits.Limits
+	defaultTenant string
 }
 
 // node is a Loader with its port.
@@ -54,7 +55,7 @@ func inCluster(t *testing.T, size int, test func(n *node)) {
 		c.must(err)
 		defer c.client.Close()
 		for i := range size {
-			n := &node{cluster: c, id: metatest.Node(fmt.Sprint("n", i+1), 1), dir: Directory{Path: t.TempDir()}}
+			n := &node{cluster: c, id: metatest.Node(fmt.Sprint("n", i+1), 1), dir: Directory{Path: t.TempDir(), DefaultTenant: func() string { return c.defaultTenant }}}
 			n.restart()
 			c.nodes = append(c.nodes, n)
 		}
@@ -74,6 +75,12 @@ func (c *cluster) must(err error) {
 func (c *cluster) EnsureTenant(ctx context.Context, name string) (quorate.TenantID, error) {
 	t, err := c.client.EnsureTenant(ctx, name)
 	return t.ID, err
+}
+
+// send creates a tenant, as its first write does.
+func (c *cluster) send(tenant string) {
+	_, err := c.EnsureTenant(c.t.Context(), tenant)
+	c.must(err)
 }
 
 func (c *cluster) Call(ctx context.Context, to quorate.NodeID, _ string, request []byte) ([]byte, error) {

@@ -54,7 +54,8 @@ type Loader struct {
 
 	// Only Run uses the other fields.
 
-	last files
+	layout layout
+	last   files
 	// rejected has the files that the last attempt could not store. The next is due at retryAt.
 	rejected map[string]error
 	retryAt  time.Time
@@ -94,16 +95,18 @@ func (l *Loader) Run(ctx context.Context) {
 
 // pass scans the directory, stores its changes if this node may, and updates the status.
 func (l *Loader) pass(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
+	defer cancel()
 	before := l.last
-	l.last = l.config.Directory.scan(before)
+	l.layout = l.config.Directory.layout()
+	l.layout.single = !l.layout.ByTenant && l.isOnlyTenant(ctx, l.layout.top)
+	l.last = l.layout.scan(before)
 	digest := l.last.digest()
 	if before == nil || before.digest() != digest {
 		l.forgetAttempts()
 		l.noteReading()
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, passTimeout)
-	defer cancel()
 	p := l.plan(ctx)
 	switch changes := p.changes(); {
 	case len(changes) == 0 || !l.mayStore():
@@ -113,6 +116,15 @@ func (l *Loader) pass(ctx context.Context) {
 		p = l.plan(ctx)
 	}
 	l.note(digest, p)
+}
+
+// isOnlyTenant reports whether a tenant exists, and no other does, not even a deleted one.
+func (l *Loader) isOnlyTenant(ctx context.Context, name string) bool {
+	if len(l.config.Metadata.Tenants()) != 1 {
+		return false
+	}
+	_, found, _ := l.config.Metadata.Tenant(ctx, name) // after an error, the files of subdirectories wait
+	return found
 }
 
 // mayStore reports whether this node leads a cluster that is not on hold after a restore.
@@ -146,12 +158,15 @@ func (l *Loader) plan(ctx context.Context) *plan {
 	return newPlan(all, tenants, stored)
 }
 
-// tenant looks a name up. The error is of kind NotFound if the tenant was deleted.
+// tenant looks a name up. The error is of kind NotFound if the tenant was deleted, or must exist first.
 func (l *Loader) tenant(ctx context.Context, name string) (tenant, error) {
 	t, found, err := l.config.Metadata.Tenant(ctx, name)
 	switch {
-	case err != nil || !found:
+	case err != nil || !found && l.layout.creates(name):
 		return tenant{name: name}, err
+	case !found:
+		return tenant{name: name}, quorate.Errorf(quorate.NotFound,
+			"its directory names the tenant %q, which does not exist yet; write to that tenant or create it, or move the directory into %s/", name, l.layout.top)
 	case t.Deleted != 0:
 		return tenant{}, quorate.Errorf(quorate.NotFound, "tenant %q was deleted; recover it, or remove its files", name)
 	}

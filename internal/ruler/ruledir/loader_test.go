@@ -80,6 +80,7 @@ func TestARestoredClusterOnHoldKeepsItsRules(t *testing.T) {
 
 func TestABadFileKeepsItsLastValidRules(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
+		n.send(quorate.AnonymousTenant)
 		n.write("team/a.yml", "namespace: x\n"+rules("g=1"))
 		n.expect("x:g=1")
 		for i, c := range []struct{ text, want string }{
@@ -137,7 +138,7 @@ func TestEachNameIsReadSkippedOrReported(t *testing.T) {
 		n.remove("loop")
 		n.rename("c.yml.txt", "c.yml.disabled")
 		n.expect("A.YAML:g=1 alerts:g=1 b.rules:g=1")
-		n.must(n.dir.Check(t.Context(), n.loader.config.Permit))
+		n.must(n.dir.Check(t.Context(), n.loader.config.Permit, nil))
 	})
 }
 
@@ -177,7 +178,7 @@ func TestAGroupBelongsToOneFile(t *testing.T) {
 
 		n.write("a.yml", shared+rules("f=2", "g=2"))
 		n.expect("x:g=1 x:h=1", `a.yml: line 4: group "g" of namespace "x" belongs to the file b.yml`)
-		if err := n.dir.Check(t.Context(), n.loader.config.Permit); err == nil || !strings.Contains(err.Error(), "belongs to the file") {
+		if err := n.dir.Check(t.Context(), n.loader.config.Permit, nil); err == nil || !strings.Contains(err.Error(), "belongs to the file") {
 			n.t.Errorf("the check says %v", err)
 		}
 		n.write("b.yml", shared+rules("h=2")) // which is invalid, and so keeps g
@@ -229,13 +230,57 @@ func TestDirectoriesNameTenants(t *testing.T) {
 	})
 }
 
+func TestProtocol31TheRulesOfATenantsDirectoryNeverRunAsAnother(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("shop/a.yml", rules("g=1"))
+		n.write("bank/b/a.yml", rules("g=1"))
+		n.expect("", "shop/a.yml: does not exist yet", "bank/b/a.yml: does not exist yet")
+		n.send("shop")
+		n.expect("shop:a.yml:g=1", "bank/b/a.yml: does not exist yet")
+		n.write("a.yml", rules("g=2"))
+		n.expect("a.yml:g=2 shop:a.yml:g=1", "bank/b/a.yml: does not exist yet")
+		n.send("bank")
+		n.expect("a.yml:g=2 bank:b/a.yml:g=1 shop:a.yml:g=1")
+	})
+}
+
+func TestTheFoldersOfTheOnlyTenantOutliveASecondOne(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.send(quorate.AnonymousTenant)
+		n.write("hosts/a.yml", rules("g=1"))
+		n.expect("hosts/a.yml:g=1")
+		id := n.client.Map().RuleGroups()[0].ID
+		n.write("shop/a.yml", rules("g=1"))
+		n.expect("hosts/a.yml:g=1 shop/a.yml:g=1")
+
+		n.send("shop")
+		n.expect("hosts/a.yml:g=1 shop:a.yml:g=1", "hosts/a.yml: move the directory into anonymous/")
+		n.write("anonymous/hosts/a.yml", rules("g=2"))
+		n.remove("hosts")
+		n.expect("hosts/a.yml:g=2 shop:a.yml:g=1")
+		if n.client.Map().RuleGroups()[0].ID != id {
+			n.t.Error("a group that has moved to its tenant's directory was stored anew")
+		}
+	})
+}
+
+func TestFilesAtTheTopFollowTheDefaultTenant(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.defaultTenant = "platform"
+		n.write("a.yml", rules("g=1"))
+		n.expect("platform:a.yml:g=1")
+		n.defaultTenant = ""
+		n.expect("a.yml:g=1")
+	})
+}
+
 func TestFilesObeyTheTenantsLimitOfGroups(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
 		n.limits.MaxRuleGroups = 2
 		n.write("a.yml", rules("g=1"))
 		n.write("b.yml", rules("g=1", "h=1"))
 		n.expect("a.yml:g=1", "b.yml: ruler_max_rule_groups_per_tenant")
-		if err := n.dir.Check(t.Context(), n.loader.config.Permit); err == nil || !strings.Contains(err.Error(), "would have 3 rule groups") {
+		if err := n.dir.Check(t.Context(), n.loader.config.Permit, nil); err == nil || !strings.Contains(err.Error(), "would have 3 rule groups") {
 			t.Errorf("the check says %v", err)
 		}
 	})

@@ -1,6 +1,7 @@
 package ruledir
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -32,11 +33,43 @@ var (
 	errName = errors.New("its name does not end in .yml, .yaml, .json or .rules; rename it, or add .disabled")
 )
 
-// Directory is a directory of rule files.
+// Directory is a directory of rule files. Its subdirectories name tenants, unless the default tenant is the only one.
 type Directory struct {
 	Path string
-	// ByTenant means that its subdirectories name tenants. Else all files are the anonymous tenant's.
+	// ByTenant means that each file must be in a tenant's subdirectory, which creates a missing tenant.
 	ByTenant bool
+	// DefaultTenant returns the tenant of the other files. Empty stands for the anonymous one.
+	DefaultTenant func() string
+}
+
+// layout is a Directory with the meaning that its paths have for one scan.
+type layout struct {
+	Directory
+
+	// top is the tenant of the files that are in no tenant's subdirectory.
+	top string
+	// single means that no other tenant exists, so subdirectories only group its files.
+	single bool
+}
+
+func (d Directory) layout() layout {
+	return layout{Directory: d, top: cmp.Or(d.DefaultTenant(), quorate.AnonymousTenant)}
+}
+
+// split returns the tenant and the default namespace of a path.
+func (l layout) split(name string) (owner, namespace string) {
+	owner, namespace, below := strings.Cut(name, "/")
+	switch {
+	case l.ByTenant:
+	case !below, l.single && !l.creates(owner):
+		return l.top, name
+	}
+	return owner, namespace
+}
+
+// creates reports whether a subdirectory certainly means a tenant, even if that does not exist yet.
+func (l layout) creates(owner string) bool {
+	return l.ByTenant || owner == l.top || owner == quorate.AnonymousTenant
 }
 
 // file is a rule file, or a directory that cannot be read.
@@ -44,8 +77,10 @@ type file struct {
 	// sum is the hash of the content. It is zero if that was not read.
 	sum    [sha256.Size]byte
 	tenant string
-	groups []ruler.Group
-	err    error
+	// namespace is that of the groups which name none.
+	namespace string
+	groups    []ruler.Group
+	err       error
 }
 
 // files are the files of a directory by their relative path. The directory itself is ".".
@@ -66,14 +101,14 @@ func (all files) digest() string {
 }
 
 // scan reads all files. It parses those that differ from the last scan.
-func (d Directory) scan(last files) files {
-	s := scanner{Directory: d, last: last, found: make(files)}
+func (l layout) scan(last files) files {
+	s := scanner{layout: l, last: last, found: make(files)}
 	s.visit(".", nil)
 	return s.found
 }
 
 type scanner struct {
-	Directory
+	layout
 	last, found files
 }
 
@@ -119,15 +154,6 @@ func (s scanner) readDir(name string, info fs.FileInfo, parents []fs.FileInfo) e
 	return nil
 }
 
-// split returns the tenant and the default namespace of a path.
-func (d Directory) split(name string) (owner, namespace string) {
-	if !d.ByTenant {
-		return quorate.AnonymousTenant, name
-	}
-	owner, namespace, _ = strings.Cut(name, "/")
-	return owner, namespace
-}
-
 func (s scanner) readFile(name string) error {
 	owner, namespace := s.split(name)
 	if namespace == "" {
@@ -141,10 +167,11 @@ func (s scanner) readFile(name string) error {
 		return err
 	}
 	f := s.last[name]
-	if sum := sha256.Sum256(text); sum != f.sum {
-		f = file{sum: sum, tenant: owner}
+	if sum := sha256.Sum256(text); sum != f.sum || namespace != f.namespace {
+		f = file{sum: sum, namespace: namespace}
 		f.groups, f.err = ruler.ParseFile(name, namespace, text)
 	}
+	f.tenant = owner
 	s.found[name] = f
 	return nil
 }

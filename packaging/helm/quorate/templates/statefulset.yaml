@@ -1,6 +1,7 @@
 {{- $secrets := dict "archive" .Values.archive.secret "tokens" (include "quorate.tokensSecret" .) "http-tls" .Values.tls.httpSecret "peer-tls" (include "quorate.peerSecret" .) }}
 {{- $ownRules := dict "name" (printf "%s-rules" (include "quorate.name" .)) "tenant" .Values.rules.tenant }}
 {{- $rules := prepend .Values.rules.configMaps $ownRules }}
+{{- $defaultTenant := dig "multi_tenancy" "default_tenant" "" .Values.config | default "anonymous" }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tls.httpSecret) -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -146,7 +147,7 @@ spec:
           mountPath: /tmp
         {{- range $i, $source := $rules }}
         - name: rules-{{ $i }}
-          mountPath: {{ list "/etc/quorate-rules" $source.tenant $source.name | compact | join "/" | quote }}
+          mountPath: {{ list "/etc/quorate-rules" ($source.tenant | default $defaultTenant) $source.name | join "/" | quote }}
         {{- end }}
         {{- range $volume, $secret := $secrets }}
         {{- if $secret }}
