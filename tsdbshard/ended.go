@@ -11,29 +11,61 @@ import (
 // A count of ended series lasts for recountEvery, or until the series have grown by a recountPart.
 const recountEvery, recountPart = time.Minute, 16
 
+// idleAfter is how long a shard must have got neither a newer sample nor a series, before its series end by the clock.
+// It is longer than the pauses of a sender that works off a backlog.
+const idleAfter = 30 * time.Second
+
 // endedCount is the latest count of a shard's ended series.
 type endedCount struct {
 	mu            sync.Mutex
 	at            time.Time
 	series, ended int64
+	idle          bool
+	// extent is what the shard had at extentAt, and has had since extentSince.
+	extent                extent
+	extentAt, extentSince time.Time
 }
+
+// extent is the number of a shard's series, and the time (ms) of its newest sample.
+type extent struct{ series, newest int64 }
 
 func (c *endedCount) lasts(now time.Time, series int64) bool {
 	return now.Sub(c.at).Abs() < recountEvery && c.series <= series && series-c.series <= c.series/recountPart
 }
 
-// EndedSeries returns about how many series have had no sample for some time. That time ends at the
-// shard's newest sample if that is before now, so neither an outage nor midnight ends any series.
+// observe updates the extent. The newest sample costs a lock and a visit of each tenant, so it is read once a
+// second, and before each count.
+func (c *endedCount) observe(s *Shard, now time.Time, series int64) {
+	e := extent{series, c.extent.newest}
+	woken := c.idle && e != c.extent
+	if woken || now.Sub(c.extentAt).Abs() >= time.Second || !c.lasts(now, series) {
+		_, e.newest = s.SeriesTable().Extent()
+		c.extentAt = now
+	}
+	if e != c.extent || now.Before(c.extentSince) {
+		c.extent, c.extentSince = e, now
+	}
+}
+
+// EndedSeries returns about how many series have had no sample for some time (PROTOCOL 38). That time ends now,
+// or with the shard's range. While a backlog arrives, it ends at the newest sample instead, since the series of
+// the backlog go on. The shard notices that only by these calls, so they must be regular.
 func (s *Shard) EndedSeries(now time.Time, quiet time.Duration) int64 {
 	c, series := &s.ended, s.Footprint().Series
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.lasts(now, series) {
-		_, newest := s.SeriesTable().Extent()
-		c.at, c.series, c.ended = now, series, 0
-		if newest > math.MinInt64+quiet.Milliseconds() {
-			c.ended = s.countBefore(min(newest, now.UnixMilli())-quiet.Milliseconds(), uint32(series)) //nolint:gosec // refs have 32 bits
-		}
+	c.observe(s, now, series)
+	idle := now.Sub(c.extentSince) >= idleAfter
+	if idle == c.idle && c.lasts(now, series) {
+		return c.ended
+	}
+	until := c.extent.newest
+	if idle {
+		until = s.Bounds().Range.End
+	}
+	c.at, c.series, c.ended, c.idle = now, series, 0, idle
+	if until > math.MinInt64+quiet.Milliseconds() {
+		c.ended = s.countBefore(min(until, now.UnixMilli())-quiet.Milliseconds(), uint32(series)) //nolint:gosec // refs have 32 bits
 	}
 	return c.ended
 }

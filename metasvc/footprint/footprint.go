@@ -25,7 +25,7 @@ type Node struct {
 // Set is the size of one open replica.
 type Set struct {
 	Series int64
-	// Ended is how many of them have had no sample for QuietFor.
+	// Ended is how many of them have had no sample for QuietFor (PROTOCOL 38).
 	Ended      int64
 	IndexBytes int64
 	// SealBytes is the memory that the seal needs in addition while it runs.
