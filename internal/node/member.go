@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster/metalink"
 	"github.com/quorate/quorate/internal/cluster/metanode"
 	"github.com/quorate/quorate/internal/cluster/peer"
+	"github.com/quorate/quorate/internal/cluster/predecessor"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/datadir/identity"
 	"github.com/quorate/quorate/internal/datadir/salvage"
@@ -57,15 +58,16 @@ type member struct {
 	identity identity.Identity
 	entered  atomic.Pointer[quorate.ClusterID] // of identity, for whoever asks early
 	// holdsMeta means that a metadata replica runs here, or is about to.
-	holdsMeta atomic.Bool
-	metaOf    atomic.Pointer[metanode.Service] // nil until the map is open
-	peers     net.Listener                     // of port
-	port      *peer.Port
-	lineage   *lineage.Keeper
-	links     *links.Monitor
-	fitness   *fitness.Monitor
-	greeter   *metalink.Greeter
-	host      *raftset.Host
+	holdsMeta   atomic.Bool
+	metaOf      atomic.Pointer[metanode.Service] // nil until the map is open
+	peers       net.Listener                     // of port
+	port        *peer.Port
+	lineage     *lineage.Keeper
+	links       *links.Monitor
+	fitness     *fitness.Monitor
+	greeter     *metalink.Greeter
+	predecessor *predecessor.Watch
+	host        *raftset.Host
 }
 
 // meetCluster opens the port and the Raft host, finds the node's cluster, and greets the
@@ -112,9 +114,13 @@ func (m *member) openPort() (err error) {
 	if err != nil {
 		return err
 	}
+	m.predecessor = predecessor.NewWatch(predecessor.Config{
+		Name: m.identity.Node.Name, Address: m.spec().Address, Cluster: m.cluster, Alone: m.isAloneByDefault, Fail: m.status.fail,
+	})
 	m.port, err = peer.Open(peer.Config{
 		Cluster: m.cluster, Self: m.identity.Node, Listener: m.peers, Resolve: m.addressOf, Gate: m.lineage, TLS: tls, Members: m.nodes,
-		AllowPlaintext: m.settings.Peer.AllowPlaintext, Observer: m.links, Logger: m.logger, Registerer: m.options.Registry,
+		AllowPlaintext: m.settings.Peer.AllowPlaintext, Observer: m.links, PredecessorCalled: m.predecessor.Called,
+		Logger: m.logger, Registerer: m.options.Registry,
 	})
 	if err != nil {
 		return err
@@ -180,6 +186,10 @@ func (m *member) cluster() quorate.ClusterID {
 // nodes of that cluster that it found on the way. Only a first start has to search. It
 // waits for other nodes until the context ends.
 func (m *member) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) {
+	older, err := m.predecessor.Await(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("wait for a cluster that knows this node: %w", err)
+	}
 	if !m.identity.Cluster.IsZero() {
 		return nil, forgetPromise(m.settings.DataDir) // it was kept up to here
 	}
@@ -190,9 +200,12 @@ func (m *member) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) 
 		}
 		return nil, fmt.Errorf("restore.from: %w", err)
 	}
-	decision, err := metalink.Discover(ctx, metalink.DiscoverConfig{
-		Port: m.port, Greeter: m.greeter, Addresses: m.joinAddresses(), Lookup: lookup, Expect: m.settings.Cluster.Expect, Logger: m.logger,
-	})
+	decision := metalink.Decision{Cluster: older} // its nodes greet this one, and so tell their addresses
+	if older.IsZero() {
+		decision, err = metalink.Discover(ctx, metalink.DiscoverConfig{
+			Port: m.port, Greeter: m.greeter, Addresses: m.joinAddresses(), Lookup: lookup, Expect: m.settings.Cluster.Expect, Logger: m.logger,
+		})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("find the cluster: %w", err)
 	}
@@ -218,6 +231,17 @@ func (m *member) enterCluster(ctx context.Context) ([]metalink.MetaNode, error) 
 	m.logger.Info("cluster entered", "cluster", cluster, "founded", decision.Found)
 	return decision.Meta, nil
 }
+
+// isAloneByDefault reports whether the node has met no other, and no setting chooses its cluster. It is false
+// for a port that the system picks, where no other node can expect it.
+func (m *member) isAloneByDefault() bool {
+	s := m.settings
+	chosen := s.Cluster.Join != "" || s.Restore.From != ""
+	return !chosen && !strings.HasSuffix(s.Peer.Listen, ":0") && len(m.lineage.Addresses()) == 0
+}
+
+// markMetNodes lets the nodes of this machine know that this one has met them, until the context ends.
+func (m *member) markMetNodes(ctx context.Context) { predecessor.Mark(ctx, m.lineage.Addresses) }
 
 func (m *member) joinAddresses() []string { return config.Split(m.settings.Cluster.Join) }
 

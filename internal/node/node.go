@@ -167,7 +167,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stopBackground = stop
-	n.background.Go(func() { n.listeners.access.File().Run(background) })
+	n.runAll(background, n.listeners.access.File().Run, n.member.markMetNodes)
 	n.status.startingWith("opening the metadata")
 	if n.meta, err = n.member.openMeta(ctx, known); err != nil {
 		return fmt.Errorf("metadata service: %w", err)

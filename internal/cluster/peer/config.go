@@ -45,6 +45,8 @@ type Config struct {
 	Gate Gate
 	// Observer learns what the port notices about other nodes. It may be nil.
 	Observer Observer
+	// PredecessorCalled is told of each request of a cluster's node for another node with this one's name. It may be nil.
+	PredecessorCalled func(caller quorate.NodeID, cluster quorate.ClusterID)
 	// TLS is the node's own certificate, and the check of the other side's, on
 	// every connection. Nil means plaintext.
 	TLS *TLS
@@ -121,6 +123,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Members == nil {
 		c.Members = func() []quorate.NodeID { return nil }
+	}
+	if c.PredecessorCalled == nil {
+		c.PredecessorCalled = func(quorate.NodeID, quorate.ClusterID) {}
 	}
 	if c.Gate == nil {
 		c.Gate = noGate{}

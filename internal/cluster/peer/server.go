@@ -161,6 +161,9 @@ func (p *Port) greet(ctx context.Context) (h hello, stranger bool, err error) {
 	if err != nil {
 		return hello{}, false, p.refuse(err)
 	}
+	if h.to.Name == p.cfg.Self.Name && h.to != p.cfg.Self && !h.cluster.IsZero() {
+		p.cfg.PredecessorCalled(h.from, h.cluster)
+	}
 	if stranger, err = h.judge(p.cfg.Self, p.cfg.Cluster()); err != nil {
 		return hello{}, false, p.refuse(err)
 	}
