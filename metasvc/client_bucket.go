@@ -130,10 +130,19 @@ func (c *Client) ConfirmBounds(ctx context.Context, set quorate.ReplicaSetID) (q
 // policy and the nodes as they are then (PROTOCOL 13).
 //
 // CutBucket returns when the cut is recorded. The next bucket follows within
-// seconds. The error is of kind NotFound if the policy does not exist, and
-// otherwise Unavailable.
+// seconds. A bucket that is cut already keeps its end. The error is of kind NotFound if
+// the policy does not exist, and otherwise Unavailable, also while there are SetsBeforeCut.
 func (c *Client) CutBucket(ctx context.Context, policy quorate.PolicyID) (at int64, err error) {
+	if b := c.Map().Bucket(policy, c.cfg.Now().UnixMilli()); b != nil && b.Cut {
+		return b.Range.End, nil
+	}
 	return c.cut(ctx, clusterstate.CutBucket{Policy: policy})
+}
+
+// SetsBeforeCut returns the sets that must be sealed before a policy's current bucket is cut.
+func (c *Client) SetsBeforeCut(policy quorate.PolicyID) (sets []quorate.ReplicaSetID) {
+	c.machine.Read(func(s *clusterstate.State) { sets = controller.SetsBeforeCut(s, policy, c.cfg.Now()) })
+	return sets
 }
 
 // CutBucketSoon is CutBucket for an end within seconds. It does nothing if the bucket ends by then

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testserver"
 	"github.com/quorate/quorate/internal/testing/testwait"
 	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/replication"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
@@ -302,12 +303,12 @@ func (h *dashboardHistory) deleteSome() {
 
 func apiTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 
-// administer expects a request to succeed. With fewCutsLeft, the limit of cuts may refuse it.
+// administer expects a request to succeed. With fewCutsLeft, the limit of cuts may refuse it. So may the near end of the bucket.
 func (h *dashboardHistory) administer(tenant *writtenTenant, path string, fewCutsLeft bool) {
 	h.onEach(func(n *Node) {
 		status, text := testserver.Retry(h.t, path, func() (int, string) {
 			status, text := n.client().RequestAdmin(h.t, http.MethodPost, "/api/v1/admin/tsdb/"+path, nil, tenantHeader, tenant.name)
-			if fewCutsLeft && strings.Contains(text, "in 24 hours") {
+			if fewCutsLeft && strings.Contains(text, "in 24 hours") || strings.Contains(text, "ends by itself") {
 				h.note("refusal: %s", text)
 				return http.StatusNoContent, ""
 			}
@@ -362,14 +363,18 @@ func (h *dashboardHistory) setShards() {
 	})
 }
 
-// cut ends the current bucket some minutes from now.
+// cut ends the current bucket some minutes from now. It decides that in place of the leader, which cuts no bucket
+// so close to midnight or to another cut. Older releases did, and their buckets must give the same answers.
 func (h *dashboardHistory) cut() {
 	h.cuts++
 	h.setShards()
 	h.onEach(func(n *Node) {
 		var at int64
 		testwait.Until(h.t, "a cut", func() (err error) {
-			at, err = n.meta.Client.CutBucket(h.t.Context(), podsPolicy)
+			term := n.meta.Group().Status().Term
+			cut, err := replication.Propose[clusterstate.CutBucketResult](h.t.Context(), n.meta.Link, quorate.NewestFormat,
+				clusterstate.CutBucket{Policy: podsPolicy, Now: h.clock.Now().UnixMilli(), Term: term})
+			at = cut.At
 			return err
 		})
 		h.note("cut at %s on %d nodes", quorate.FormatTime(at), len(n.meta.Client.Map().Nodes()))

@@ -202,9 +202,9 @@ func TestProtocol50AnErasureLeavesNoSetOfACutBucketOpen(t *testing.T) {
 	n := s.start(settings)[0]
 	first := s.clock.Now()
 	yesterday := first.Add(-day)
-	write(t, n, "other", yesterday, fourJobs...)
 	write(t, n, "other", first, fourJobs...)
 	require.NoError(t, n.meta.Client.CutBucketSoon(t.Context(), 1)) // as a request that ends early
+	write(t, n, "other", yesterday, fourJobs...)
 	testwait.For(t, "the next bucket to begin", func() bool {
 		return s.clock.Now().UnixMilli() >= n.meta.Client.Map().Bucket(1, first.UnixMilli()).Range.End
 	})

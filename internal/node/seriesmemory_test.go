@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/memory"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/ops/admin"
 	"github.com/quorate/quorate/internal/testing/testserver"
 )
 
@@ -195,8 +196,11 @@ func TestEndedSeriesLowerTheNeedThatANodeReports(t *testing.T) {
 	for group := range 3 {
 		write(group, noon.Add(-3*time.Hour))
 	}
+	resume := clock.Stop()
+	require.Greater(t, n.series.Need(), 2*n.series.Held()*9/10, "they may be a backlog")
+	resume()
 	clock.Move(time.Minute)
-	require.Greater(t, n.series.Need(), 2*n.series.Held()*9/10)
+	require.Less(t, n.series.Need(), n.series.Held()*3/2, "they have ended by the clock")
 
 	write(3, noon)
 	clock.Move(time.Minute)
@@ -206,4 +210,20 @@ func TestEndedSeriesLowerTheNeedThatANodeReports(t *testing.T) {
 		ended += set.Ended
 	}
 	require.EqualValues(t, 1500, ended)
+}
+
+func TestProtocol13AnOperatorsCutSealsTheDayBeforeFirst(t *testing.T) {
+	t.Parallel()
+	s := testserver.Settings(t.TempDir())
+	s.Buckets.LateWindow = day
+	n := startNode(t, s)
+	yesterday := testserver.Now().Add(-day)
+	write(t, n, "acme", yesterday, fourJobs...)
+	var first, second admin.CutBucket
+	n.client().Operate(t, http.MethodPost, "cut?policy=default", &first)
+	for _, set := range n.meta.Client.Map().Bucket(1, yesterday.UnixMilli()).Sets {
+		require.NotNil(t, set.Sealed, "set %v", set.ID)
+	}
+	n.client().Operate(t, http.MethodPost, "cut?policy=default", &second)
+	require.Equal(t, first, second, "a repeated cut adds no bucket")
 }

@@ -63,7 +63,7 @@ func (c CutBucket) apply(s *State, term uint64) any {
 
 // cutSoon ends the bucket that takes samples at now, unless that ends soon anyway.
 func (s *State) cutSoon(policy *Policy, now int64, term uint64) any {
-	at := fullSecond(now + cutSoonLead)
+	at := SoonCutTime(now)
 	current := s.BucketAt(policy.ID, now)
 	if current == nil {
 		return Refuse(ReasonBusy, "no bucket of policy %q covers %s: there is nothing to cut", policy.Name, quorate.FormatTime(now))
@@ -138,6 +138,9 @@ func (s *State) beginBounds(set *ReplicaSet, term uint64) IntentResult {
 func (p *Policy) CutTime(now int64) int64 {
 	return fullSecond(max(p.reach(now), p.Reach))
 }
+
+// SoonCutTime is CutTime for a cut with Soon.
+func SoonCutTime(now int64) int64 { return fullSecond(now + cutSoonLead) }
 
 // fullSecond rounds a time (ms) up.
 func fullSecond(at int64) int64 { return at + (second-at%second)%second }

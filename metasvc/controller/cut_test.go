@@ -2,10 +2,15 @@ package controller
 
 import (
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
 	"github.com/quorate/quorate/metasvc/replication"
@@ -72,5 +77,59 @@ func TestTheBucketAfterACutIsPendingByAnyClock(t *testing.T) {
 	plan, err := PlanOnDemand(s, s.Policies[1], at, time.UnixMilli(9*metatest.Hour))
 	if err != nil || !plan.Pending || plan.Range.Start != at {
 		t.Errorf("the bucket is planned as %+v, %v", plan, err)
+	}
+}
+
+// The oracle counts the buckets that may have series in memory, while cuts of each kind are asked for at random times.
+func TestProtocol13NoCutOpensAThirdBucket(t *testing.T) {
+	const step = time.Minute
+	rng := rand.New(rand.NewPCG(testsize.Seed(t, 1), 13))
+	w := newWard(t, "a", "b", "c")
+	lastDay := w.now.Add(4 * metatest.Day)
+	cuts := 0
+	for ; w.now.Before(lastDay); w.now = w.now.Add(step) {
+		now := w.now.UnixMilli()
+		current := w.openAt(now)
+		w.write(current)
+		if warmTime := min((current.Range.End-current.Range.Start)/4, maxWarmTime.Milliseconds()); current.Range.End-now <= warmTime {
+			w.write(w.openAt(current.Range.End))
+		}
+		actions, err := planSeal(w.view())
+		require.NoError(t, err)
+		for _, a := range actions {
+			w.seal(a.Command.(clusterstate.BeginIntent).Set)
+		}
+		nearMidnight := now%(24*metatest.Hour) > 22*metatest.Hour
+		if rng.IntN(100) == 0 || nearMidnight && rng.IntN(20) == 0 {
+			command := clusterstate.EncodeCommand(clusterstate.CutBucket{Policy: 1, Soon: rng.IntN(2) == 0 && cuts < 5})
+			if decided, err := w.leading(nil).Decide(t.Context(), command); err == nil {
+				cut, err := clusterstate.DecodeCommand(decided)
+				require.NoError(t, err)
+				w.openAt(w.Must(t, cut).(clusterstate.CutBucketResult).At)
+				cuts++
+			}
+		}
+		state := w.state()
+		inMemory := slices.DeleteFunc(slices.Clone(state.BucketsOf[1]), func(b *clusterstate.BucketRecord) bool {
+			set := state.Sets[b.SetIDs[0]]
+			return set.Unwritten || set.Sealed != nil
+		})
+		require.LessOrEqual(t, len(inMemory), 2, "at %v, after %d cuts", w.now.UTC(), cuts)
+	}
+	require.Greater(t, cuts, 5)
+}
+
+// openAt returns the bucket of a time (ms). It opens one for the rest of the day if there is none.
+func (w *ward) openAt(at int64) *clusterstate.BucketRecord {
+	if w.state().BucketAt(1, at) == nil {
+		const day = 24 * metatest.Hour
+		w.bucket(quorate.TimeRange{Start: at, End: at - at%day + day}, "n1 n2 n3")
+	}
+	return w.state().BucketAt(1, at)
+}
+
+func (w *ward) write(b *clusterstate.BucketRecord) {
+	if id := b.SetIDs[0]; w.state().Sets[id].Unwritten {
+		w.Must(w.t, clusterstate.MarkWritten{Set: id})
 	}
 }

@@ -16,7 +16,7 @@ import (
 // such a command. Other commands are returned unchanged.
 //
 // The error is of kind Unavailable, or a *Refusal if the leader itself refuses the
-// command: the metadata is full, there is no room for old samples, or the elected replica
+// command: the metadata is full, there is no room for old samples or a cut, or the elected replica
 // is not silent.
 func (c *Controller) Decide(ctx context.Context, command []byte) ([]byte, error) {
 	decoded, err := clusterstate.DecodeCommand(command)
@@ -63,6 +63,9 @@ func (c *Controller) Decide(ctx context.Context, command []byte) ([]byte, error)
 	}
 	c.cfg.StateMachine.Read(func(s *clusterstate.State) {
 		v := c.view(s, c.cfg.Now(), held)
+		if cut, ok := decoded.(clusterstate.CutBucket); ok && cut.Term == 0 {
+			refused = v.checkCut(cut)
+		}
 		if elect, ok := decoded.(clusterstate.Elect); ok {
 			decoded, refused = v.elect(elect)
 		} else {

@@ -24,8 +24,9 @@ func planBalance(cfg Config, v view) ([]Action, error) {
 			clusterstate.CloseBucket{Bucket: b.ID, Now: v.now.UnixMilli(), Term: v.term}))
 	}
 	for _, b := range cluster.Cuts() {
-		actions = append(actions, action(loopBalance, fmt.Sprintf("cut bucket %d %v, to divide its writes", b.ID, b.Range),
-			v.complete(clusterstate.CutBucket{Policy: b.Policy})))
+		if cut := (clusterstate.CutBucket{Policy: b.Policy}); v.checkCut(cut) == nil {
+			actions = append(actions, action(loopBalance, fmt.Sprintf("cut bucket %d %v, to divide its writes", b.ID, b.Range), v.complete(cut)))
+		}
 	}
 	if len(actions) > 0 {
 		return actions, nil

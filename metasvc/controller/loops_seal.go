@@ -33,7 +33,7 @@ const (
 
 // planSeal seals open sets that are due. A set is due when its bucket's end and the
 // late window are past, or two late windows if samples still arrive, or when
-// somebody has requested the seal.
+// somebody has requested the seal. A cut bucket may be due earlier.
 //
 // Buckets for old samples and overlays must also be quiet, because no clock tells
 // when a backfill ends. If others need their room, a short quiet time is enough.
@@ -79,6 +79,9 @@ buckets:
 func (v view) ripe(b *clusterstate.BucketRecord, set *clusterstate.ReplicaSet) bool {
 	p, now := v.state.Policies[b.Policy], v.now.UnixMilli()
 	if set.SealAsked && b.Range.End <= now {
+		return true
+	}
+	if set.Base == 0 && v.mustMakeRoom(b) {
 		return true
 	}
 	if b.Range.End > now-p.LateWindow.Milliseconds() {

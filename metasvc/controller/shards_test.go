@@ -70,6 +70,17 @@ func TestProtocol11ShardsFollowTheLoad(t *testing.T) {
 	}
 }
 
+func TestProtocol13ANodeThatIsShortOfMemoryGetsNoMoreShardsByACut(t *testing.T) {
+	s := lightCluster(t, "abc")
+	s.run(3*time.Hour, 30*time.Minute)
+	s.seal = simMemory * 85 / 100
+	s.run(time.Hour, time.Minute)
+	require.Zero(t, s.takeCost().cuts)
+	s.seal = simMemory * 30 / 100
+	s.run(15*time.Minute, time.Minute)
+	require.Equal(t, 1, s.takeCost().cuts)
+}
+
 func TestADayThatBecomesHeavyOnlyInTheEveningIsNeverCut(t *testing.T) {
 	s := lightCluster(t, "abc")
 	s.bytesPerDay = 9 * gib

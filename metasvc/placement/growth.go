@@ -17,10 +17,11 @@ const (
 	cutAfter = 2 * time.Minute
 	// lagAfter is the same for a share that moves can give. Small sets have moved by then.
 	lagAfter = 3 * time.Minute
-	// minCutInterval is the shortest time from the start of a bucket that a cut has made to the next
-	// cut. The policy's late window counts if it is longer, since the series of the cut bucket stay in
-	// memory for that long.
+	// minCutInterval is the shortest time from the start of a bucket that a cut has made to the next cut.
 	minCutInterval = time.Hour
+	// minRest is the time that a cut must leave for the next bucket, or else a quarter of the span. A large
+	// bucket needs it for its seal, which must be over before a third bucket gets series.
+	minRest = 2 * time.Hour
 	// replaceMargin is the time for a bucket to be closed, and for its new sets to form twice.
 	replaceMargin = 2 * time.Minute
 	// maxReplaceVersion ends the attempts to replace a bucket, each of which raises the bounds version
@@ -33,7 +34,7 @@ const (
 func (c *Cluster) Cuts() (cuts []*clusterstate.BucketRecord) {
 	for _, p := range clusterstate.ByKey(c.in.State.Policies) {
 		b := c.in.State.BucketAt(p.ID, c.in.Now.UnixMilli())
-		if b != nil && c.mayCut(p, b) && (c.lacksShards(b, cutAfter, cutFrom) || c.movesLag(b)) && c.safeToEnd(b) {
+		if b != nil && c.mayCut(p, b) && (c.lacksShards(b, cutAfter, cutFrom) || c.movesLag(b)) && c.safeToEnd(b) && !c.wouldCrowd(p) {
 			cuts = append(cuts, b)
 		}
 	}
@@ -41,11 +42,19 @@ func (c *Cluster) Cuts() (cuts []*clusterstate.BucketRecord) {
 }
 
 func (c *Cluster) mayCut(p *clusterstate.Policy, b *clusterstate.BucketRecord) bool {
-	if b.Cut || b.Range.End-p.CutTime(c.in.Now.UnixMilli()) < minTimeLeft.Milliseconds() {
+	rest := max(min(minRest, p.Span/4), minTimeLeft)
+	if b.Cut || b.Range.End-p.CutTime(c.in.Now.UnixMilli()) < rest.Milliseconds() {
 		return false
 	}
 	age := c.in.Now.Sub(time.UnixMilli(b.Range.Start))
-	return c.in.State.CutBefore(p.ID, b.Range.Start) == nil || age >= max(p.LateWindow, minCutInterval)
+	return c.in.State.CutBefore(p.ID, b.Range.Start) == nil || age >= minCutInterval
+}
+
+// wouldCrowd reports whether a node that is short of memory would hold all shards after a cut. Each shard
+// keeps its own copy of the label values, so the node would be fuller than before.
+func (c *Cluster) wouldCrowd(p *clusterstate.Policy) bool {
+	holders := c.holdersOf(p)
+	return len(holders) <= p.Replicas && slices.ContainsFunc(holders, func(n *node) bool { return c.fillToday(n) > maxFillForLoad })
 }
 
 // lacksShards reports whether a bucket has too few shards for its load or its nodes, while a new

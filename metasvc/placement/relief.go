@@ -50,7 +50,7 @@ func (r relief) target(members []*node, position int) *node {
 		return nil
 	}
 	staying := filter(members, func(n *node) bool { return n != from })
-	urgent := before >= 1 || !aboutAsFull(r.fillToday(from), before)
+	urgent := before >= 1 || !aboutAsFull(r.budget.cluster.fillToday(from), before)
 	mayBeAbsent := urgent && position > 0 && count(staying, (*node).works) > len(members)/2
 	targets := filter(r.holders, func(n *node) bool {
 		endsRejections := before >= 1 && r.fill(n, 1) < 1
@@ -102,8 +102,7 @@ func (r relief) fill(n *node, more int) float64 {
 }
 
 // fillToday returns the part of its memory that a node needs with the replicas that it has now.
-func (r relief) fillToday(n *node) float64 {
-	c := r.budget.cluster
+func (c *Cluster) fillToday(n *node) float64 {
 	now := c.in.Now.UnixMilli()
 	fill, _ := peak(n, c.budget().accounts[n.index].open, quorate.TimeRange{Start: now, End: now + 1})
 	return fill

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/footprint"
 )
 
 const (
@@ -107,7 +108,7 @@ func (e *Eraser) cut(ctx context.Context, tenant quorate.TenantID, policy quorat
 		}
 	}
 	earlier := endedSets(m, policy, now, func(b *clusterstate.Bucket) bool {
-		return b.Cut || now.Sub(time.UnixMilli(b.Range.End)) < m.Policy(policy).LateWindow
+		return b.Cut || footprint.AgeOf(b.Range, m.Policy(policy).LateWindow, now) != footprint.Old
 	})
 	if len(earlier) > 0 {
 		mark(marked, earlier)

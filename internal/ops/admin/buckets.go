@@ -152,13 +152,18 @@ type CutBucket struct {
 	At string `json:"at"`
 }
 
-// cut ends the current bucket of a policy early.
+// cut ends the current bucket of a policy early. It first seals the bucket before, so that the next one is not a third in memory.
 func (a *bucketAPI) cut(r *http.Request) (any, error) {
 	p, err := findPolicy(a.client.Map(), r.FormValue("policy"))
 	if err != nil {
 		return nil, err
 	}
-	at, err := a.client.CutBucket(r.Context(), p.ID)
+	ctx, cancel := context.WithTimeout(r.Context(), sealTimeout)
+	defer cancel()
+	if err := a.sealAll(ctx, a.client.SetsBeforeCut(p.ID)); err != nil {
+		return nil, fmt.Errorf("the bucket before is sealed first, so repeat the cut later: %w", err)
+	}
+	at, err := a.client.CutBucket(ctx, p.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -215,10 +220,7 @@ func (a *bucketAPI) seal(r *http.Request) (any, error) {
 			}
 		}
 	}
-	if err := a.client.RequestSeal(ctx, asked); err != nil {
-		return nil, err
-	}
-	if err := a.awaitSealed(ctx, asked); err != nil {
+	if err := a.sealAll(ctx, asked); err != nil {
 		return nil, err
 	}
 	now := a.client.Map().Bucket(policy.ID, bucket.Range.Start)
@@ -279,9 +281,12 @@ func errNoBucketAt(m *clusterstate.Map, policy *clusterstate.Policy, text string
 	return quorate.Errorf(quorate.NotFound, "%q is read as a time, and policy %q has no bucket that covers %s; %s", text, policy.Name, quorate.FormatTime(at), advice)
 }
 
-// awaitSealed waits until each set is sealed, and served from its file if this node has a
+// sealAll returns when each set is sealed, and served from its file if this node has a
 // replica. It does not wait for a set that is disputed or does not exist any more.
-func (a *bucketAPI) awaitSealed(ctx context.Context, sets []quorate.ReplicaSetID) error {
+func (a *bucketAPI) sealAll(ctx context.Context, sets []quorate.ReplicaSetID) error {
+	if err := a.client.RequestSeal(ctx, sets); err != nil {
+		return err
+	}
 	var left []string
 	if err := waiting.Until(ctx, sealPoll, func() bool {
 		left = a.unsealed(sets)

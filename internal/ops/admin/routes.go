@@ -457,6 +457,7 @@ func (a *API) bucketRoutes() endpoints {
 		"GET /api/v1/admin/describe/bucket": a.buckets.describeBucket,
 
 		// Ends the current bucket early, so that new samples use the nodes that exist now.
+		// It first seals the bucket before. The answer is a 503 if the bucket is about to end by itself.
 		//   - policy: the bucket's policy (default `default`).
 		// Commands: buckets cut
 		"POST /api/v1/admin/cut": a.buckets.cut,
