@@ -164,7 +164,7 @@ func libraryBlock(t *testing.T, dir string, start time.Time) {
 
 func exponential(n int) *histogram.Histogram {
 	return &histogram.Histogram{
-		Schema: 2, ZeroThreshold: 1e-128, ZeroCount: uint64(n), Count: uint64(4*n + 9), Sum: 1.5 * float64(n),
+		Schema: 2, ZeroThreshold: 0x1p-128, ZeroCount: uint64(n), Count: uint64(4*n + 9), Sum: 1.5 * float64(n),
 		PositiveSpans: []histogram.Span{{Offset: -1, Length: 2}, {Offset: 3, Length: 1}}, PositiveBuckets: []int64{int64(n + 2), 1, -1},
 		NegativeSpans: []histogram.Span{{Offset: 0, Length: 1}}, NegativeBuckets: []int64{2},
 	}
