@@ -224,6 +224,7 @@ func (t *influx) readFields(text []byte) ([]byte, error) {
 		}
 		number, ok := fieldValue(value)
 		switch {
+		case quoted && len(bytes.Trim(value, "+-.0123456789eE")) > 0: // such as "F", which is no boolean
 		case ok:
 			t.fields = append(t.fields, field{key, number, rest})
 		case !quoted:

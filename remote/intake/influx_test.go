@@ -24,6 +24,7 @@ func TestInfluxLines(t *testing.T) {
 		}, ""},
 		"the time of arrival":           {"/write", "m v=1\nm v=2 \n", []string{`m_v{} 1`, `m_v{} 2`}, ""},
 		"the database as label":         {"/write?db=telegraf&rp=", "m v=1\nm,db=own v=2", []string{`m_v{db="telegraf"} 1`, `m_v{db="own",influx_db="telegraf"} 2`}, ""},
+		"texts that are no numbers":     {"/write", `m a="F",b="true",c="2026_12",d="3i",e="0x1p2",f="-1.5e3"`, []string{`m_f{} -1500`}, ""},
 		"the bucket as label":           {"/api/v2/write?org=o&bucket=b", "m v=1", []string{`m_v{db="b"} 1`}, ""},
 		"a tag like a dump's label":     {"/write", "# CONTEXT-DATABASE:a\nm,influx_rp=x v=1", nil, `line 2: tag \"influx_rp\" has the name of a label`},
 		"extra labels":                  {"/write?extra_label=host=x", "m,host=a,A=1 v=1", []string{`m_v{A="1",host="x"} 1`}, ""},
