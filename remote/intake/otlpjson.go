@@ -241,7 +241,7 @@ func (t *transcoder) bytes(of otlpType, text string) bool {
 	start := len(t.out)
 	var err error
 	if of == typeBytes {
-		t.out, err = base64.StdEncoding.AppendDecode(t.out, bytesOf(text))
+		t.out, err = base64Of(text).AppendDecode(t.out, bytesOf(text))
 	} else {
 		t.out, err = hex.AppendDecode(t.out, bytesOf(text))
 	}
@@ -257,6 +257,19 @@ func (t *transcoder) bytes(of otlpType, text string) bool {
 		return size == 8
 	}
 	return true
+}
+
+// base64Of returns the encoding of a text. Protobuf's mapping allows both alphabets, with and without padding.
+func base64Of(text string) *base64.Encoding {
+	switch urlSafe, padded := strings.ContainsAny(text, "-_"), strings.Contains(text, "="); {
+	case urlSafe && padded:
+		return base64.URLEncoding
+	case urlSafe:
+		return base64.RawURLEncoding
+	case padded:
+		return base64.StdEncoding
+	}
+	return base64.RawStdEncoding
 }
 
 // number appends a number in the wire type of a field.
@@ -283,12 +296,21 @@ func (t *transcoder) readNumber(of otlpType) (bits uint64, ok bool) {
 		number := slices.Index(temporalities, t.quoted())
 		return uint64(number), number >= 0
 	}
+	text := t.digits()
+	if bits, ok = parseWhole(of, text); ok {
+		return bits, true
+	}
+	return parseWhole(of, plainDigits(text))
+}
+
+// parseWhole returns the bits that decimal digits have in protobuf.
+func parseWhole(of otlpType, digits string) (bits uint64, ok bool) {
 	size, signed := of.wholeRange()
 	if !signed {
-		number, err := strconv.ParseUint(t.digits(), 10, size)
+		number, err := strconv.ParseUint(digits, 10, size)
 		return number, err == nil
 	}
-	number, err := strconv.ParseInt(t.digits(), 10, size)
+	number, err := strconv.ParseInt(digits, 10, size)
 	if of == typeSint32 {
 		return protowire.EncodeZigZag(number), err == nil
 	}

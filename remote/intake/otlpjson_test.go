@@ -143,6 +143,31 @@ func TestErrorsInJSONNameThePositionAndTheRule(t *testing.T) {
 	}
 }
 
+func TestOtherFormsOfProtobufsMappingAreRead(t *testing.T) {
+	convert := func(field string) ([]byte, error) {
+		return otlpFromJSON(nil, []byte(inMetric(`{"sum":{"dataPoints":[{`+field+`}]}}`)), takeAny)
+	}
+	const attribute = `"attributes":[{"key":"k","value":{"bytesValue":%q}}]`
+	for other, usual := range map[string]string{
+		`"timeUnixNano":1.700000000000000001e+18`: `"timeUnixNano":"1700000000000000001"`,
+		`"asInt":-5.0`:                 `"asInt":-5`,
+		`"asInt":"1200E-2"`:            `"asInt":12`,
+		fmt.Sprintf(attribute, "-_8="): fmt.Sprintf(attribute, "+/8="),
+		fmt.Sprintf(attribute, "-_8"):  fmt.Sprintf(attribute, "+/8="),
+		fmt.Sprintf(attribute, "YQ"):   fmt.Sprintf(attribute, "YQ=="),
+	} {
+		want, err := convert(usual)
+		require.NoError(t, err)
+		got, err := convert(other)
+		require.NoError(t, err, other)
+		require.Equal(t, want, got, other)
+	}
+	for _, number := range []string{`1e19`, `1e-1`, `1e-999999999`, `1.`, `1e`, `01.0`, `""`, `"4/2"`, `"0x10"`} {
+		_, err := convert(`"asInt":` + number)
+		require.Error(t, err, number)
+	}
+}
+
 func TestNullIsNaNInASummary(t *testing.T) {
 	const summary = `{"summary":{"dataPoints":[{"sum":%[1]s,"quantileValues":[{"quantile":0.5,"value":%[1]s}]}]}}`
 	want, err := otlpFromJSON(nil, []byte(inMetric(fmt.Sprintf(summary, `"NaN"`))), takeAny)

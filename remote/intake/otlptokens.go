@@ -2,6 +2,7 @@ package intake
 
 import (
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -219,7 +220,7 @@ func codeUnit(text string) (_ rune, ok bool) {
 	return rune(unit), err == nil
 }
 
-// digits reads a whole number or a string, and returns its text. The caller checks that.
+// digits reads a number or a string, and returns its text. The caller checks that.
 func (t *jsonTokens) digits() string {
 	if t.peek() == '"' {
 		return t.quoted()
@@ -228,11 +229,32 @@ func (t *jsonTokens) digits() string {
 	t.word("-")
 	first := t.at
 	_, t.at = appendDigits(0, t.text, first)
-	hasLeadingZero := t.at > first+1 && t.text[first] == '0'
-	if next := byteAt(t.text, t.at); hasLeadingZero || next == '.' || next|0x20 == 'e' {
+	if hasLeadingZero := t.at > first+1 && t.text[first] == '0'; hasLeadingZero {
 		return ""
 	}
+	if next := byteAt(t.text, t.at); next == '.' || next|0x20 == 'e' {
+		_, end := readNumber(t.text, start)
+		t.at = max(t.at, end)
+	}
 	return t.text[start:t.at]
+}
+
+// plainDigits writes a number such as 5.0 or 1.7e+18 without fraction and exponent, which protobuf's mapping allows in
+// whole numbers. The result is "" if the number is not whole, or far too long.
+func plainDigits(number string) string {
+	const maxBytes, maxExponent = 64, 64
+	if _, end := readNumber(number, 0); end != len(number) || len(number) > maxBytes {
+		return ""
+	}
+	if e := strings.IndexAny(number, "eE"); e >= 0 {
+		if exponent, err := strconv.Atoi(number[e+1:]); err != nil || exponent < -maxExponent || exponent > maxExponent {
+			return ""
+		}
+	}
+	if exact, ok := new(big.Rat).SetString(number); ok && exact.IsInt() {
+		return exact.Num().String()
+	}
+	return ""
 }
 
 // float reads a number, which may be in quotes. NaN and the infinities must be.
