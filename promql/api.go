@@ -164,7 +164,7 @@ func (a *API) EvaluateSeveral(ctx context.Context, owner string, tenants []strin
 	}
 	r.name, r.payer, r.owners = own.name+"|"+r.name, own.payer, own.tenants
 	r.namesUnknown = r.namesUnknown || own.namesUnknown
-	r.limits = limits.ForOwner(r.limits, own.limits)
+	r.limits = limits.ForQuery(r.limits, own.limits)
 	return a.evaluate(ctx, r, expression, at)
 }
 

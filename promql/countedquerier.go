@@ -16,7 +16,7 @@ type countedQuerier struct {
 	share    *share
 	estimate *enginesize.Estimate
 	steps    int
-	starts   bool // the engine reads start timestamps
+	starts   startChoices
 	sorted   bool // the order of the series may change the answer
 }
 
@@ -55,8 +55,8 @@ func (q *countedQuerier) Select(ctx context.Context, sorted bool, hints *storage
 		steps = q.steps
 	}
 	set := q.Querier.Select(q.share.charged(ctx), sorted || q.sorted, hints, matchers...)
-	if q.starts {
-		set = withRealStarts(set, hints)
+	if q.starts.areUsed() {
+		set = withRealStarts(set, hints, q.starts)
 	}
 	return q.estimate.Watch(&countedSet{SeriesSet: set, share: q.share, steps: steps}, seriesBytes+steps*stepBytes)
 }

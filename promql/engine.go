@@ -44,8 +44,8 @@ func (e boundedEngine) NewInstantQuery(ctx context.Context, q storage.Queryable,
 	if err := e.checkBlocked(ctx, limits.Query{Text: expression}); err != nil {
 		return nil, err
 	}
-	opts = withTenantOptions(ctx, opts)
-	return e.prepare(ctx, q, opts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
+	opts, starts := withStarts(ctx, opts)
+	return e.prepare(ctx, q, starts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		return engine.NewInstantQuery(ctx, q, opts, expression, at)
 	})
 }
@@ -58,8 +58,8 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 	if err := e.checkBlocked(ctx, limits.Query{Text: expression, Start: start, End: end, Step: step}); err != nil {
 		return nil, err
 	}
-	opts = withTenantOptions(ctx, opts)
-	return e.prepare(ctx, q, opts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
+	opts, starts := withStarts(ctx, opts)
+	return e.prepare(ctx, q, starts, expression, func(ctx context.Context, engine *upstream.Engine, q storage.Queryable) (upstream.Query, error) {
 		query, err := engine.NewRangeQuery(ctx, q, opts, expression, start, end, step)
 		if err != nil {
 			return nil, metricsql.ExplainRangeQuery(err, expression)
@@ -69,7 +69,7 @@ func (e boundedEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, o
 }
 
 // prepare parses and checks a query. Its Exec lists it, repeats it if necessary, and ends in plannedQuery.Exec.
-func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, opts upstream.QueryOpts, expression string, parse parseFunc) (upstream.Query, error) {
+func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, starts startChoices, expression string, parse parseFunc) (upstream.Query, error) {
 	if err := e.experiments.check(ctx, expression); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (e boundedEngine) prepare(ctx context.Context, from storage.Queryable, opts
 	samples := lower(e.config.MaxSamples, own.MaxQuerySamples)
 	q := &repeatedQuery{share: &share{of: e.memory, tenant: tenant, payer: payerOf(ctx), limits: own}, timeout: lower(e.config.Timeout, time.Duration(own.MaxQueryTime))}
 	q.begin = func(ctx context.Context) (attempt, error) {
-		p := &plannedQuery{from: from, engine: e, parse: parse, share: q.share, maxValues: samples, starts: *opts.UseStartTimestamps()}
+		p := &plannedQuery{from: from, engine: e, parse: parse, share: q.share, maxValues: samples, starts: starts}
 		return p, p.prepare(ctx)
 	}
 	if err := q.next(ctx); err != nil {

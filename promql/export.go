@@ -52,8 +52,6 @@ func (a *API) serveExport(shapeOf func(*http.Request) (exportShape, error)) http
 			a.refuse(w, err)
 			return
 		}
-		_, hasStarts := e.shape.(*jsonLines)
-		announceDeltas(w, r, hasStarts)
 		e.output = newOutput(w)
 		defer e.release()
 		e.room = a.newShare(r.Context())

@@ -14,15 +14,17 @@ import (
 )
 
 // jsonLines is VictoriaMetrics' format of JSON lines. Each line has samples of one series.
-type jsonLines sampletext.JSONLines
+type jsonLines struct {
+	lines  sampletext.JSONLines
+	starts startChoices
+}
 
 // jsonLinesOf returns the shape of /export.
 func jsonLinesOf(r *http.Request) (exportShape, error) {
 	if format := r.Form.Get("format"); format != "" {
 		return nil, quorate.Errorf(quorate.Invalid, "invalid parameter %q: %q is not supported, this endpoint returns JSON lines", "format", format)
 	}
-	_, l := limitsOf(r.Context())
-	return &jsonLines{Starts: l.StartTimestamps, Deltas: l.HasDeltas}, nil
+	return &jsonLines{starts: startsOf(r.Context())}, nil
 }
 
 func (*jsonLines) contentType() string { return "application/stream+json; charset=utf-8" }
@@ -32,7 +34,9 @@ func (*jsonLines) head() []byte { return nil }
 func (*jsonLines) rowsAtOnce(labels.Labels) int { return sampletext.MaxRows }
 
 func (j *jsonLines) append(to []byte, of *sampletext.Run) []byte {
-	return (*sampletext.JSONLines)(j).Append(to, of)
+	own := j.starts.of(of.Series)
+	j.lines.Starts, j.lines.UnmarkedUntil = own.all, own.deltas.UnmarkedUntil
+	return j.lines.Append(to, of)
 }
 
 // csvRows has a row for each sample, with the columns that the request asks for.

@@ -75,7 +75,6 @@ func (a *API) serveFederate(w http.ResponseWriter, r *http.Request) {
 		refuseText(w, err)
 		return
 	}
-	announceDeltas(w, r, false)
 	if err := writeFederation(w, format, samples); err != nil {
 		a.config.Logger.Error("federation aborted", "err", err)
 		panic(http.ErrAbortHandler) // so that the client detects an incomplete response

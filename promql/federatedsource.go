@@ -18,10 +18,10 @@ type federatedSource struct {
 }
 
 // federatedSourceOf returns nil if the storage evaluates no kernels.
-func federatedSourceOf(ctx context.Context, q *federatedQuerier[storage.Series, storage.SeriesSet]) plan.Source {
+func federatedSourceOf(ctx context.Context, q *federatedQuerier[storage.Series, storage.SeriesSet], starts startChoices) plan.Source {
 	s := &federatedSource{LabelQuerier: q, tenants: q.tenants}
-	for _, own := range q.queriers {
-		if source, _ := sourceOf(ctx, own); source != nil {
+	for i, own := range q.queriers {
+		if source, _ := sourceOf(ctx, own, startChoices{one: starts.several[q.tenants[i].name]}); source != nil {
 			s.sources = append(s.sources, source)
 		}
 	}

@@ -28,7 +28,7 @@ type plannedQuery struct {
 	parse     parseFunc
 	share     *share
 	maxValues int
-	starts    bool // functions use start timestamps
+	starts    startChoices
 
 	statement *parser.EvalStmt
 	tree      *plan.Plan      // nil unless it has run
@@ -107,14 +107,14 @@ func (p *plannedQuery) byPlan(ctx context.Context, q storage.Querier) (_ *plan.R
 		p.engine.metrics.evaluated(true, nil)
 		return nil, plan.ErrLeftToEngine
 	}
-	source, partition := sourceOf(ctx, q)
+	source, partition := sourceOf(ctx, q, p.starts)
 	if source == nil || p.engine.config.WithoutKernels {
 		p.engine.metrics.evaluated(false, nil)
 		return nil, plan.ErrLeftToEngine
 	}
 	tree := plan.New(plan.Query{
 		Statement: p.statement, SubqueryStep: p.engine.config.SubqueryStep, Source: source, Partition: partition,
-		Take: p.share.takeBytes, MaxValues: p.maxValues, StartTimestamps: p.starts, Points: p.points.lend,
+		Take: p.share.takeBytes, MaxValues: p.maxValues, StartTimestamps: p.starts.areUsed(), Points: p.points.lend,
 		ReadRange: func(ctx context.Context, matchers []*labels.Matcher) (*plan.Result, error) {
 			return p.readRange(ctx, q, matchers)
 		},
@@ -165,20 +165,20 @@ func (p *plannedQuery) reparse(ctx context.Context, q storage.Querier) (query up
 }
 
 // sourceOf returns a querier as the source of a plan, or nil if its storage evaluates no kernels.
-func sourceOf(ctx context.Context, q storage.Querier) (_ plan.Source, partition string) {
+func sourceOf(ctx context.Context, q storage.Querier, starts startChoices) (_ plan.Source, partition string) {
 	switch q := q.(type) {
 	case plan.Source:
-		return q, ""
+		return tenantSource{q, starts.one}, ""
 	case *querier:
 		if inner, err := q.get(ctx); err == nil { // the engine will get the same error
-			return sourceOf(ctx, inner)
+			return sourceOf(ctx, inner, starts)
 		}
 	case *filteredQuerier:
-		if inner, partition := sourceOf(ctx, q.whole); inner != nil {
+		if inner, partition := sourceOf(ctx, q.whole, starts); inner != nil {
 			return filteredSource{q, inner, q.filter.Matchers()}, partition
 		}
 	case *federatedQuerier[storage.Series, storage.SeriesSet]:
-		return federatedSourceOf(ctx, q), TenantLabel
+		return federatedSourceOf(ctx, q, starts), TenantLabel
 	}
 	return nil, ""
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// startTimestampsHeader says whether the functions of a query use start timestamps.
+// startTimestampsHeader says whether the functions of a query use the start timestamps of other series than deltas.
 const startTimestampsHeader = "X-Prometheus-Use-Start-Timestamps"
 
 // queryParameters are what a request for an instant or a range query says.

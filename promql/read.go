@@ -61,14 +61,13 @@ func (a *API) read() http.HandlerFunc {
 		}
 		defer turn.End()
 		a.use.remoteRead(r.Context(), request)
+		announceDeltas(w, r)
 		switch kind, err := remote.NegotiateResponseType(request.AcceptedResponseTypes); {
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		case kind == prompb.ReadRequest_SAMPLES:
-			announceDeltas(w, r, false)
 			a.readSamples(w, r, request)
 		default:
-			announceDeltas(w, r, form != plainChunks)
 			a.readStream(w, r, request, form)
 		}
 	}

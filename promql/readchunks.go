@@ -51,8 +51,8 @@ func chunkFormOf(r *http.Request) (chunkForm, error) {
 // chunkQuerier opens a querier with the requested kind of chunks.
 func (r reading) chunkQuerier(ctx context.Context, mint, maxt int64) (storage.ChunkQuerier, error) {
 	if r.chunks == anyChunks {
-		if _, l := limitsOf(ctx); l.StartTimestamps {
-			return r.resolvedChunks(ctx, mint, maxt, l.HasDeltas)
+		if startsOf(ctx).areUsed() {
+			return r.resolvedChunks(ctx, mint, maxt)
 		}
 		return r.unmarkedChunks(ctx, mint, maxt)
 	}
@@ -95,21 +95,37 @@ type plainQuerier struct{ storage.Querier }
 
 // Select returns the series that match.
 func (q plainQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
-	return storage.NewSeriesSetToChunkSet(withoutStarts{q.Querier.Select(ctx, sorted, hints, matchers...)})
+	return storage.NewSeriesSetToChunkSet(wrapSamples(q.Querier.Select(ctx, sorted, hints, matchers...), withoutStarts))
 }
 
-// withoutStarts removes the start timestamps of series, which plain encodings cannot
-// store.
-type withoutStarts struct{ storage.SeriesSet }
+// samplesWrapper changes the samples of a series.
+type samplesWrapper func(series labels.Labels, samples chunkenc.Iterator) chunkenc.Iterator
+
+func wrapSamples(set storage.SeriesSet, wrap samplesWrapper) storage.SeriesSet {
+	return wrappedSet{set, wrap}
+}
+
+type wrappedSet struct {
+	storage.SeriesSet
+	wrap samplesWrapper
+}
 
 // At returns the current series.
-func (s withoutStarts) At() storage.Series { return seriesWithoutStarts{s.SeriesSet.At()} }
+func (s wrappedSet) At() storage.Series { return wrappedSeries{s.SeriesSet.At(), s.wrap} }
 
-type seriesWithoutStarts struct{ storage.Series }
+type wrappedSeries struct {
+	storage.Series
+	wrap samplesWrapper
+}
 
 // Iterator returns the samples of the series.
-func (s seriesWithoutStarts) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
-	return samplesWithoutStarts{s.Series.Iterator(it)}
+func (s wrappedSeries) Iterator(it chunkenc.Iterator) chunkenc.Iterator {
+	return s.wrap(s.Labels(), s.Series.Iterator(it))
+}
+
+// withoutStarts removes start timestamps, which plain encodings cannot store.
+func withoutStarts(_ labels.Labels, samples chunkenc.Iterator) chunkenc.Iterator {
+	return samplesWithoutStarts{samples}
 }
 
 type samplesWithoutStarts struct{ chunkenc.Iterator }

@@ -59,7 +59,7 @@ func (a *API) readSamples(w http.ResponseWriter, r *http.Request, request queryt
 func (a *API) readQuery(ctx context.Context, query *prompb.Query, matchers []*labels.Matcher, answer *sampledAnswer) error {
 	querier := a.source.querier(query.StartTimestampMs, query.EndTimestampMs)
 	defer func() { _ = querier.Close() }()
-	set := querier.Select(ctx, false, hintsOf(query), matchers...)
+	set := withoutDeltaRates(ctx, querier.Select(ctx, false, hintsOf(query), matchers...), query.Hints)
 	err := answer.add(ctx, set)
 	noteWarnings(ctx, set.Warnings())
 	return err

@@ -78,11 +78,12 @@ func (s *chunkStream) addQuery(ctx context.Context, source *queryable, query *pr
 		q := source.querier(query.StartTimestampMs, query.EndTimestampMs)
 		defer q.Close() //nolint:errcheck // all data has been read
 		reader := rawscan.NewReader(s)
-		return streamSet(ctx, s, q.Select(ctx, true, hints, matchers...), func(series storage.Series) error {
+		set := withoutDeltaRates(ctx, q.Select(ctx, true, hints, matchers...), query.Hints)
+		return streamSet(ctx, s, set, func(series storage.Series) error {
 			if rawscan.HasColumns(series) {
 				return reader.Read(series)
 			}
-			return s.addChunks(storage.NewSeriesToChunkEncoder(seriesWithoutStarts{series}))
+			return s.addChunks(storage.NewSeriesToChunkEncoder(wrappedSeries{series, withoutStarts}))
 		})
 	}
 	q, err := source.ChunkQuerier(query.StartTimestampMs, query.EndTimestampMs)

@@ -37,6 +37,7 @@ type request struct {
 	payer  string // its key in the budgets
 	tenant Tenant
 	limits *limits.Limits // the tenant's, or nil
+	starts startChoices
 	// functions has what the limits of each tenant say about experimental functions.
 	functions []limits.Functions
 	// tenants are the numbers of all tenants that are read.
@@ -241,6 +242,9 @@ func (a *API) allTenants(ctx context.Context, r *http.Request, req *request) ([]
 // nil. Several names need req.several. A tenant may be named several times, by earlier names, too.
 func (a *API) find(ctx context.Context, req *request, names []string, policy seriesfilter.Policy) (err error) {
 	all := &federation{source: req.source, memory: a.memory}
+	if req.several {
+		req.starts.several = make(map[string]startChoice, len(names))
+	}
 	var known []string
 	var allowed seriesfilter.Filter
 	for _, name := range names {
@@ -254,8 +258,7 @@ func (a *API) find(ctx context.Context, req *request, names []string, policy ser
 			if name, l, err = a.config.TenantLimits(ctx, name); err != nil {
 				return err
 			}
-			req.limits = limits.ForQuery(req.limits, l)
-			req.functions = append(req.functions, cmp.Or(l, unlimited).Functions)
+			req.addLimits(name, l)
 		}
 		if req.several {
 			own = shownFilter(own, name)
@@ -281,6 +284,18 @@ func (a *API) find(ctx context.Context, req *request, names []string, policy ser
 	}
 	req.filter, err = req.filter.Within(allowed)
 	return err
+}
+
+// addLimits adds the limits of a tenant that the request reads. They may be nil.
+func (r *request) addLimits(tenant string, l *limits.Limits) {
+	r.limits = limits.ForQuery(r.limits, l)
+	l = cmp.Or(l, unlimited)
+	r.functions = append(r.functions, l.Functions)
+	if starts := (startChoice{l.StartTimestamps, l.Deltas}); r.several {
+		r.starts.several[tenant] = starts
+	} else {
+		r.starts.one = starts
+	}
 }
 
 // setRetryAfter sets Retry-After if err is temporary. A query that exceeded its own

@@ -26,14 +26,14 @@ func limitsOf(ctx context.Context) (tenant string, l *limits.Limits) {
 	return "", unlimited
 }
 
-// withTenantOptions completes the options of a query, which may be nil. The tenant decides about
-// start timestamps, unless the request's header X-Prometheus-Use-Start-Timestamps does.
-func withTenantOptions(ctx context.Context, opts upstream.QueryOpts) upstream.QueryOpts {
+// withStarts completes the options of a query, which may be nil. Each tenant decides about the start timestamps of
+// its series, unless the request's header X-Prometheus-Use-Start-Timestamps does.
+func withStarts(ctx context.Context, opts upstream.QueryOpts) (upstream.QueryOpts, startChoices) {
 	if opts == nil {
 		opts = new(upstream.PrometheusQueryOpts)
 	}
-	_, l := limitsOf(ctx)
-	return upstream.NewPrometheusQueryOpts(opts.EnablePerStepStats(), opts.LookbackDelta(), cmp.Or(opts.UseStartTimestamps(), &l.StartTimestamps))
+	starts := startsOf(ctx).asked(opts.UseStartTimestamps())
+	return upstream.NewPrometheusQueryOpts(opts.EnablePerStepStats(), opts.LookbackDelta(), new(starts.areUsed())), starts
 }
 
 // overLimit returns the error of a query that its tenant may never run.

@@ -54,7 +54,7 @@ type unmarkedIterator struct {
 	err     error
 }
 
-// Next moves to the next chunk, unless that has a mark.
+// Next moves to the next chunk, unless that has a mark or a pin.
 func (it *unmarkedIterator) Next() bool {
 	if it.err != nil || !it.Iterator.Next() {
 		return false
@@ -64,7 +64,7 @@ func (it *unmarkedIterator) Next() bool {
 		return true // these have no start timestamps
 	}
 	for it.samples = c.Iterator(it.samples); it.samples.Next() != chunkenc.ValNone; {
-		if deltamark.IsMarked(it.samples.AtST()) {
+		if deltamark.IsTagged(it.samples.AtST()) {
 			it.err = quorate.Errorf(quorate.Unavailable, "the tenant has deltas, but this node does not know of its limit %s; set that, or retry if it is new", limits.UseStartTimestamps)
 			return false
 		}

@@ -232,7 +232,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) outcome {
 	q.confinement = seriesfilter.ConfinementOf(ctx)
 	q.Backfill = r.Header.Get(quorate.ImportHeader) != ""
 	q.Forwarded = r.Header.Get(quorate.ForwardedHeader) != ""
-	q.imported, q.marks = isImport(r.Header), writepath.KeepsMarks(ctx)
+	q.imported, q.marks = isImport(r.Header), writepath.IntakeOf(ctx)
 	q.Import = importOf(r.Header)
 	if r.Header.Get(quorate.ImportHeader) == writepath.StoredImport {
 		options = withoutPairs(options)

@@ -34,7 +34,7 @@ func (q *request) addHistogram(m span, message []byte, refusedRows *int) error {
 	}
 	row := wire.RequestHistogram{Timestamp: p.timestamp}
 	if q.version == version2 {
-		row.StartTimestamp = q.storedStart(p.start, p.timestamp)
+		row.StartTimestamp = q.marks.Stored(p.start, p.timestamp)
 	}
 	start := len(q.arena)
 	var err error

@@ -79,8 +79,8 @@ type request struct {
 	admitted account
 	// ofServer means that the samples are the results of rules. With an offset they are old, but no backlog.
 	ofServer bool
-	// marks means that marked start timestamps are kept; see writepath.WithMarks.
-	marks bool
+	// marks says what becomes of marked start timestamps; see writepath.WithIntake.
+	marks deltamark.Intake
 	// overRate means that the tenant's rates refused the request.
 	overRate bool
 	// leftOut is the number of samples that were left out on purpose until now.
@@ -198,7 +198,7 @@ func (q *request) release() {
 	clear(q.symbols)
 	clear(q.pairs[:cap(q.pairs)])
 	q.body, q.held, q.metadata.lastMessage, q.options, q.tenantName = nil, nil, nil, nil, ""
-	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.marks = 0, 0, false, false, false
+	q.paidRows, q.paidSymbols, q.Forwarded, q.ofServer, q.marks = 0, 0, false, false, deltamark.AllPlain
 	q.imported, q.extra, q.merges, q.source = false, extraLabels{}, nil, nil
 	q.claims.reset()
 	q.claims.servers, q.Withholder, q.claims.any, q.claims.paid = nil, nil, false, 0
@@ -369,19 +369,11 @@ func (q *request) addSample(b []byte) error {
 		return err
 	}
 	if s.start != 0 && q.version == version2 || len(q.StartTimestamps) > 0 {
-		q.addStart(q.storedStart(s.start, s.timestamp))
+		q.addStart(q.marks.Stored(s.start, s.timestamp))
 	}
 	q.Timestamps = append(q.Timestamps, s.timestamp)
 	q.Values = append(q.Values, s.value)
 	return nil
-}
-
-// storedStart returns the start timestamp with which a sample of the body is stored.
-func (q *request) storedStart(start, time int64) int64 {
-	if deltamark.IsMarked(start) && !q.marks {
-		return deltamark.Start(start, time)
-	}
-	return start
 }
 
 // addStart adds a start timestamp for the next sample. The column stays empty, which

@@ -69,7 +69,7 @@ func (s *site) get(t *testing.T, tenant, path string) string {
 	return text
 }
 
-// exported returns the JSON lines of a tenant. They show the start timestamps, and whether it has deltas.
+// exported returns the JSON lines of a tenant. They show the start timestamps, and whether they count in any tenant.
 func (s *site) exported(t *testing.T, tenant string) []string {
 	t.Helper()
 	return strings.Fields(s.get(t, tenant, "/api/v1/export"+allSeries))
@@ -96,10 +96,6 @@ func TestCopiesOfDeltasKeepTheirStartsWithoutASetting(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, want, streamed)
-
-	for path, warns := range map[string]bool{"/api/v1/export" + allSeries: false, "/federate" + allSeries: true, "/api/v1/export/csv" + allSeries + "&format=__value__": true} {
-		require.Equal(t, warns, strings.Contains(from.ask(t, "source", http.MethodGet, path, "").Header.Get("X-Quorate-Warning"), "has deltas"), path)
-	}
 
 	since, until := fmt.Sprint("--from=", sealed.Unix()), fmt.Sprint("--to=", open.Unix()+60)
 	export := func(flags ...string) string {

@@ -48,7 +48,7 @@ func TestAnImportSendsNoMarksToAServerThatDoesNotKnowThem(t *testing.T) {
 
 	require.NoError(t, from.node.Close())
 	_, err = to.take(t, from.settings.DataDir, "--source-tenant=source", "--tenant=salvaged", "--continue-on-error")
-	require.ErrorContains(t, err, "need a Quorate with format 17")
+	require.ErrorContains(t, err, "upgrade the receiving cluster")
 	require.NotContains(t, fmt.Sprint(to.exported(t, "salvaged")), "jobs")
 }
 

@@ -17,7 +17,7 @@ type exportCommand struct {
 	To          *instant `name:"to" required:"" placeholder:"TIME" help:"Export samples before this time."`
 	Match       string   `name:"match" placeholder:"SELECTOR" help:"Export only series that match, such as '{job=\"node\"}' (default: all with a name)."`
 	BlockSpan   duration `name:"block-span" default:"2h" placeholder:"DURATION" help:"Time span of a block (default ${default}, as in Prometheus). Blocks start at multiples of it."`
-	Starts      bool     `name:"start-timestamps" help:"Also export start timestamps, in chunks that only Prometheus 3.14 and later can read. This is the default for a tenant with deltas or the limit use_start_timestamps."`
+	Starts      bool     `name:"start-timestamps" help:"Also export start timestamps, in chunks that only Prometheus 3.14 and later can read. A tenant with deltas or the limit use_start_timestamps gets those that its queries use, also without this flag."`
 	NoStarts    bool     `name:"no-start-timestamps" help:"Leave start timestamps out even if the tenant uses them. Rates over deltas are then wrong."`
 	Incomplete  bool     `name:"allow-incomplete" help:"Export even if the server cannot tell whether samples are missing because the cluster's metadata has no leader. Without this flag, the export waits for a leader and eventually fails."`
 	Output      string   `name:"output" required:"" placeholder:"DIR" help:"Output directory: new, empty, or that of the same export, which is then resumed."`

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+
+	"github.com/quorate/quorate/internal/model/deltamark"
 )
 
-// admitDeltas records that a tenant has deltas, before the first one is stored. Its queries use start timestamps from
-// then on, which keeps their rates right.
+// admitDeltas records that a tenant has deltas, before the first one is stored. Its queries look for marks from
+// then on.
 func (g *gateway) admitDeltas(ctx context.Context, name string) error {
 	if tenant, _, err := g.client.Tenant(ctx, name); err != nil || tenant.HasDeltas {
 		return err
@@ -15,4 +17,13 @@ func (g *gateway) admitDeltas(ctx context.Context, name string) error {
 		return err
 	}
 	return g.client.NoteDeltas(ctx, id)
+}
+
+// admitCopies is admitDeltas for copies, whose deltas may lack their marks. It reports whether their starts may be pinned.
+// If not, the cluster still uses all starts of the tenant.
+func (g *gateway) admitCopies(ctx context.Context, name string) (takesPins bool, err error) {
+	if err := g.admitDeltas(ctx, name); err != nil {
+		return false, err
+	}
+	return g.client.Map().Format() >= deltamark.PinFormat, nil
 }

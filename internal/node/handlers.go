@@ -130,7 +130,7 @@ func (g *gateway) changeHandlers(s *config.Config) error {
 func (g *gateway) serveHandlers(s *config.Config, writes *remote.Handler, queries *promql.API) {
 	g.handlers.Store(&handlers{
 		writes: writes, otlp: g.newOTLP(s, writes), queries: queries,
-		gated: deltaGate{tenancyOf(s), g.admitDeltas, writes},
+		gated: deltaGate{tenancyOf(s), g.admitCopies, writes},
 	})
 	g.routes.mount()
 }

@@ -41,9 +41,10 @@ func (t *tenantLimits) of(ctx context.Context, name string) (string, *limits.Lim
 	if found {
 		name = tenant.Name
 	}
-	version := limits.Version{Common: m.Cluster.ModIndex, Own: tenant.ModIndex, HasDeltas: tenant.HasDeltas}
+	deltas := limits.Deltas{Any: tenant.HasDeltas, UnmarkedUntil: registry.UnmarkedUntil(&tenant, m.IdentitiesFrom())}
+	version := limits.Version{Common: m.Cluster.ModIndex, Own: tenant.ModIndex, Deltas: deltas}
 	return name, t.book.Limits(tenant.ID, version, func() (common, own []limits.Override) {
-		return overridesOf(m.Cluster.Overrides), overridesOf(registry.OwnLimits(tenant))
+		return overridesOf(m.Cluster.Overrides), overridesOf(tenant.Overrides)
 	}), nil
 }
 

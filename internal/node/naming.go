@@ -20,7 +20,8 @@ func (g *gateway) namingOf(ctx context.Context, name string) (otlp.Naming, error
 	return otlp.Naming{
 		InstancesFrom: m.InstancesFrom(), EarlyDeltas: tenant.EarlyDeltas,
 		IdentitiesFrom: m.IdentitiesFrom(), FormerDeltasUntil: tenant.FormerDeltasUntil,
-		UsesStarts: limits.StartTimestamps, ClusterLabel: limits.Pairs.ClusterLabel, ReplicaLabel: limits.Pairs.ReplicaLabel,
+		UsesStarts:   limits.StartTimestamps || limits.Deltas.UnmarkedUntil > 0,
+		ClusterLabel: limits.Pairs.ClusterLabel, ReplicaLabel: limits.Pairs.ReplicaLabel,
 	}, nil
 }
 

@@ -28,6 +28,11 @@ func (m *Map) IdentitiesFrom() int64 {
 	return m.Cluster.beginOf(IdentitiesFormat, m.Cluster.IdentitiesFrom)
 }
 
+// IdentitiesFrom is Map.IdentitiesFrom of a dump.
+func (d *Dump) IdentitiesFrom() int64 {
+	return d.state.Cluster.beginOf(IdentitiesFormat, d.state.Cluster.IdentitiesFrom)
+}
+
 // beginOf returns the time of a format's change, given the field that records it.
 func (c *Cluster) beginOf(change quorate.Format, recorded int64) int64 {
 	switch format := c.format(); {

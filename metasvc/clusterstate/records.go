@@ -206,6 +206,7 @@ type Tenant struct {
 	// have metric metadata of deleted series, even after those have left the files.
 	DeletionBucket quorate.BucketID `since:"22"`
 	// FormerDeltasUntil is a time (ms) after all deltas that the tenant may have stored before Cluster.IdentitiesFrom, or 0.
+	// Only those may be neither marked nor pinned (PROTOCOL 52).
 	FormerDeltasUntil int64 `since:"23"`
 }
 

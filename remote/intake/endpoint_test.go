@@ -164,7 +164,9 @@ func failure(kind quorate.ErrorKind, text string, retryAfter time.Duration) erro
 
 func configFor(t *testing.T, e *endpoint) intake.Config {
 	t.Helper()
-	noDeltas := func(context.Context, string) error { return quorate.Errorf(quorate.Invalid, "no deltas") }
+	noDeltas := func(context.Context, string) (bool, error) {
+		return false, quorate.Errorf(quorate.Invalid, "no deltas")
+	}
 	return intake.Config{Write: e, AdmitDeltas: noDeltas, Stopping: t.Context(), Now: func() time.Time { return arrival }}
 }
 

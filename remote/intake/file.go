@@ -33,8 +33,6 @@ type File struct {
 
 // FileReport is what the messages of a file do not say.
 type FileReport struct {
-	// Deltas means that the samples are of a tenant with deltas.
-	Deltas bool
 	// Markers is the number of NaN in a dump that were taken for staleness markers.
 	Markers int
 }
@@ -102,9 +100,9 @@ type fileRequest struct {
 	encoded    []byte // the latest message
 }
 
-func (r *fileRequest) admitDeltas(context.Context, string) error {
-	r.report.Deltas = true
-	return nil
+// admitDeltas leaves it to the server that gets the messages.
+func (*fileRequest) admitDeltas(context.Context, string) (takesPins bool, err error) {
+	return true, nil
 }
 
 // Store implements writepath.Request.

@@ -19,8 +19,8 @@ import (
 type Config struct {
 	// Write stores the samples.
 	Write writepath.Path
-	// AdmitDeltas returns nil if a tenant may store deltas, and records that it has some.
-	AdmitDeltas func(ctx context.Context, tenant string) error
+	// AdmitDeltas records that a tenant has deltas, and reports whether their starts may be pinned (package deltamark).
+	AdmitDeltas func(ctx context.Context, tenant string) (takesPins bool, err error)
 	// Recheck returns an error if the sender may no longer write the same series. It may be nil.
 	Recheck func(r *http.Request) error
 	// Turn waits until a tenant's request may use a processor, and returns the function that ends the turn. It may be nil.

@@ -44,7 +44,7 @@ type jsonLines struct {
 	// startBlocks hold its start timestamps, of which it has so many. Most lines have none.
 	startBlocks [][]int64
 	starts      int
-	// deltas means that the line is of a tenant with deltas, and allDeltas that its own samples are some.
+	// deltas means that the starts of the line count in any tenant, and allDeltas that its samples are deltas.
 	deltas, allDeltas bool
 }
 
@@ -86,26 +86,29 @@ func (t *jsonLines) translate() {
 
 // addLine adds the samples that were read. Deltas that the tenant may not store end the stream.
 func (t *jsonLines) addLine() {
+	pins := false
 	if t.deltas {
-		t.admitDeltas()
+		pins = t.admitDeltas()
 	}
 	for i := 0; i < t.values && t.failure == nil; i += blockSamples {
 		samples := t.blocks[i/blockSamples][:min(blockSamples, t.values-i)]
 		var starts []int64
 		if t.starts > 0 {
 			starts = t.startBlocks[i/blockSamples][:len(samples)]
-			t.mark(starts, samples)
+			t.mark(starts, samples, pins)
 		}
 		t.addWithStarts(t.labels.name, samples, starts)
 	}
 }
 
-func (t *jsonLines) admitDeltas() {
+func (t *jsonLines) admitDeltas() (takesPins bool) {
 	t.turns.end() // the first call waits for the metadata
-	if err := t.config.AdmitDeltas(t.request.Context(), t.tenant); err != nil {
+	takesPins, err := t.config.AdmitDeltas(t.request.Context(), t.tenant)
+	if err != nil {
 		t.settle()
 		t.failInLine(err)
 	}
+	return takesPins
 }
 
 func (t *jsonLines) beginLine() {
@@ -119,12 +122,17 @@ func (t *jsonLines) parseWhole(line []byte) error {
 	return t.parse(func(content error) error { return jsonCause(line, content) })
 }
 
-// mark marks the starts of a line of deltas. Only its fields make it one, so numbers that are marked already lose that.
-func (t *jsonLines) mark(starts []int64, samples []sample) {
-	marks := t.deltas && t.allDeltas
+// mark marks the starts of a line of deltas, or else may pin them. Only the line's fields decide that, so numbers that
+// are marked or pinned already lose it.
+func (t *jsonLines) mark(starts []int64, samples []sample, pins bool) {
 	for i, s := range samples {
-		if starts[i] = deltamark.Start(starts[i], s.at); marks {
-			starts[i] = deltamark.Mark(starts[i], deltamark.UnknownSender)
+		switch start := deltamark.Start(starts[i], s.at); {
+		case t.deltas && t.allDeltas:
+			starts[i] = deltamark.Mark(start, deltamark.UnknownSender)
+		case pins:
+			starts[i] = deltamark.Pin(start, s.at)
+		default:
+			starts[i] = start
 		}
 	}
 }

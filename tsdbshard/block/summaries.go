@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/histograms"
 	"github.com/quorate/quorate/tsdbshard/selection"
@@ -30,7 +31,10 @@ type summariesWriter struct {
 }
 
 func newSummariesWriter(f *fileWriter, start int64, format quorate.Format) *summariesWriter {
-	return &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start, format: format}
+	w := &summariesWriter{days: newBlobWriter(f, pageDaySummaries, summariesTarget), chunks: newBlobWriter(f, pageChunkSummaries, summariesTarget), start: start, format: format}
+	w.maker.Unmixed = format >= deltamark.PinFormat
+	w.histograms.Unmixed = w.maker.Unmixed
+	return w
 }
 
 func (w *summariesWriter) add(number uint32, chunks []chunk.Chunk, decoded *chunk.Columns) error {

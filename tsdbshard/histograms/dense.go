@@ -67,7 +67,7 @@ func (s Scale) Matches(other Scale) bool {
 
 // IsNextDelta reports whether a row and the one before are deltas that count separate events: by their times, or by a mark.
 func (t *Table) IsNextDelta(row int) bool {
-	start := t.Rows[row].Start
+	start := deltamark.Unpin(t.Rows[row].Start)
 	return t.IsDelta(row) && t.IsDelta(row-1) && (start >= t.Times[row-1] || deltamark.IsMarked(start))
 }
 

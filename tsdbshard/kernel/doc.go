@@ -13,7 +13,7 @@
 // each returns States of its series for some Slices of time instead. A Merger puts them on the
 // Timeline of their series, and slides the windows over it. DESIGN.md says which path runs when.
 //
-// With Plan.StartTimestamps, a new or marked start is a reset too (starts.go).
+// With Plan.StartTimestamps, a new or marked start is a reset too (starts.go), unless Plan.StartRule hides it.
 //
 // Native histograms come as a table instead of a column, and pass the same stages; see histogram.go.
 //

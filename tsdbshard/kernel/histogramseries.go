@@ -5,7 +5,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 
-	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/tsdbshard/histograms"
 )
 
@@ -63,6 +62,11 @@ func (h *histogramSeries) begin(t *histograms.Table, vectors bool) (steps Span, 
 		}
 	}
 	t.KeepFrom(h.plan.Oldest)
+	if h.plan.StartTimestamps {
+		for i := range t.Rows {
+			t.Rows[i].Start = h.plan.StartRule.Of(t.Rows[i].Start, t.Times[i])
+		}
+	}
 	for i := range t.Layouts {
 		l := &t.Layouts[i]
 		l.ZeroThreshold = histograms.NormalThreshold(l.ZeroThreshold)
@@ -258,7 +262,7 @@ func (h *histogramSeries) numberAt(step int) float64 {
 	case TimeOfFirst:
 		return float64(h.table.Times[first]) / 1000
 	case StartTimestamp:
-		return float64(deltamark.Start(h.table.Rows[last].Start, h.table.Times[last])) / 1000
+		return startInSeconds(h.table.Rows[last].Start, h.table.Times[last], h.plan.StartRule)
 	case CountOverTime:
 		return float64(h.samplesIn(first, last))
 	case PresentOverTime:

@@ -109,9 +109,16 @@ func (t *thinnedTable) maySkip(more *histograms.Table, row int) bool {
 // mayAdd reports whether the function adds an inner row as it is.
 func (t *thinnedTable) mayAdd(more *histograms.Table, row int) bool {
 	if t.plan.IsRate() {
-		return more.IsNextDelta(row) && more.IsNextDelta(row+1)
+		return t.followsAsDelta(more, row) && t.followsAsDelta(more, row+1)
 	}
 	return more.IsDelta(row) || more.Rows[row].Hint == histogram.GaugeType && t.plan.Window >= LongWindow
+}
+
+// followsAsDelta is IsNextDelta for the starts that the plan uses. A sum has the start of its first row and the time of
+// its last, so the start must count at any time of the table.
+func (t *thinnedTable) followsAsDelta(more *histograms.Table, row int) bool {
+	latest, rule := more.Times[len(more.Times)-1], t.plan.StartRule
+	return more.IsNextDelta(row) && rule.Of(more.Rows[row].Start, latest) != 0 && rule.Of(more.Rows[row-1].Start, latest) != 0
 }
 
 // isAllMarkers reports whether floats are only stale markers. Prometheus ends a series of histograms with such a float.

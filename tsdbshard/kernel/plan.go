@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/quorate/quorate/internal/model/deltamark"
 )
 
 // ErrNotTaken is returned for evaluations that kernels do not support exactly as
@@ -31,6 +33,8 @@ type Plan struct {
 	Lookback int64
 	// StartTimestamps lets the function use those of the samples. It is false unless Function.UsesStarts.
 	StartTimestamps bool
+	// StartRule says which of them count. A sample whose start it hides has none.
+	StartRule deltamark.Rule
 	// Bucketless keeps only count and sum of native histograms, as Prometheus does below histogram_count.
 	Bucketless bool
 	// Oldest hides all earlier samples. With 0, these are the samples before 1970.

@@ -26,6 +26,7 @@ type reader struct {
 	buffer   []byte   // scratch space
 	own      States   // scratch space
 	starts   Columns  // scratch space of StartTimestamp
+	ruled    Columns  // scratch space of Plan.StartRule
 
 	// The row of the current series begins at step first. If the series has histograms, the
 	// row's values are all Missing.
@@ -169,8 +170,11 @@ func (r *reader) evaluate(series uint32, c *Columns) (samples Samples, err error
 	if c != nil && c.Histograms != nil {
 		return r.evaluateHistograms(c)
 	}
+	if c != nil && len(c.Starts) > 0 {
+		c = r.ruled.applyRule(c, r.evaluator.plan.StartRule)
+	}
 	if r.evaluator.plan.Function == StartTimestamp {
-		r.starts.setToStarts(c)
+		r.starts.setToStarts(c, r.evaluator.plan.StartRule)
 		c = &r.starts
 	}
 	if len(wanted) > 0 {

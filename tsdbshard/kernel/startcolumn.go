@@ -1,6 +1,10 @@
 package kernel
 
-import "github.com/quorate/quorate/internal/model/deltamark"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/model/deltamark"
+)
 
 // Starts is a column of start timestamps that may end early: its last one also holds for all later
 // samples. So most counters have one, and a series without any has none.
@@ -57,12 +61,38 @@ func (s Starts) part(from, to int) Starts {
 // from returns the column of the samples from one on.
 func (s Starts) from(row int) Starts { return s[min(row, max(len(s)-1, 0)):] }
 
+// applyRule returns a series with the starts that a rule uses. If it has to change any, it uses c for that.
+func (c *Columns) applyRule(of *Columns, rule deltamark.Rule) *Columns {
+	if !slices.ContainsFunc(of.Starts, func(start int64) bool { return !deltamark.IsMarked(start) }) {
+		return of
+	}
+	used, listed := c.Starts[:0], min(len(of.Starts), len(of.Times))
+	for row, time := range of.Times[:listed] {
+		used.Set(row, rule.Of(of.Starts[row], time))
+	}
+	if rest := of.Times[listed:]; len(rest) > 0 && rule.HidesAt(rest[len(rest)-1]) {
+		row := listed + slices.IndexFunc(rest, rule.HidesAt)
+		used.Set(row, rule.Of(of.Starts.At(row), of.Times[row]))
+	}
+	*c = *of
+	c.Starts = used
+	return c
+}
+
+// startInSeconds returns the value of StartTimestamp for a start to which a rule has been applied.
+func startInSeconds(start, time int64, rule deltamark.Rule) float64 {
+	if start == 0 && rule.HidesAt(time) { // as for a query without start timestamps
+		return Missing()
+	}
+	return float64(deltamark.Start(start, time)) / 1000
+}
+
 // setToStarts makes c the samples of a series with their starts as values, in seconds. Stale markers stay.
-func (c *Columns) setToStarts(of *Columns) {
-	*c = Columns{Times: of.Times, Values: resized(c.Values, len(of.Values)), Unmarked: of.Unmarked, Run: of.Run}
+func (c *Columns) setToStarts(of *Columns, rule deltamark.Rule) {
+	*c = Columns{Times: of.Times, Values: resized(c.Values, len(of.Values)), Unmarked: of.Unmarked && !rule.Hides, Run: of.Run}
 	for i, v := range of.Values {
 		if c.Values[i] = v; !IsMissing(v) {
-			c.Values[i] = float64(deltamark.Start(of.Starts.At(i), of.Times[i])) / 1000
+			c.Values[i] = startInSeconds(of.Starts.At(i), of.Times[i], rule)
 		}
 	}
 }

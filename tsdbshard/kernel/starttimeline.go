@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/tsdbshard/summary"
 )
 
@@ -37,6 +38,10 @@ type timelineStarts struct {
 	overlap int64
 	sums    bool       // see Plan.SumsResets
 	window  slidingSum // of the resets, if it sums
+	// started means that a state has had a start. Until then nothing is summed, so the series has the bits
+	// of a plan without starts.
+	started bool
+	rule    deltamark.Rule
 }
 
 const noOverlap = math.MinInt64
@@ -81,13 +86,24 @@ func (s stateStarts) instantRate(two *state) float64 {
 func (p *Plan) timeline() Timeline {
 	t := Timeline{function: p.Function}
 	if p.StartTimestamps && p.Function != StartTimestamp {
-		t.starts = &timelineStarts{overlap: noOverlap, sums: p.SumsResets()}
+		t.starts = &timelineStarts{overlap: noOverlap, sums: p.SumsResets(), rule: p.StartRule}
 	}
 	return t
 }
 
 // NeedsStarts reports whether the function uses start timestamps.
 func (t *Timeline) NeedsStarts() bool { return t.starts != nil }
+
+// StartRule returns the rule that callers must apply to the starts of samples before they add them. It needs NeedsStarts.
+func (t *Timeline) StartRule() deltamark.Rule { return t.starts.rule }
+
+// StartsOf returns what the function uses of the starts of a day.
+func (t *Timeline) StartsOf(d *summary.Day) summary.Starts {
+	if t.starts == nil {
+		return summary.Starts{Kind: summary.Cumulative}
+	}
+	return d.StartsBy(t.starts.rule)
+}
 
 // SetStarts sets the start timestamps of the first and the last sample for the following calls of
 // AddEnds, AddValues and AddDeltas. For the first two, no new start between them may be a reset.
@@ -99,7 +115,7 @@ func (t *Timeline) SetStarts(first, last int64) {
 
 // TakesDeltas reports whether the samples of a day are deltas for which AddDeltas may replace AddSamples.
 func (t *Timeline) TakesDeltas(d *summary.Day) bool {
-	return t.starts != nil && d.Starts.Kind == summary.Deltas && (t.starts.sums || t.function == Resets)
+	return t.StartsOf(d).Kind == summary.Deltas && (t.starts.sums || t.function == Resets)
 }
 
 // SumsDeltas reports whether AddDeltas uses its sum.
@@ -162,7 +178,8 @@ func (t *Timeline) addStarts() {
 		t.states[n-1].join(t.function, &t.states[n])
 		t.states, s.all, n = t.states[:n], s.all[:n], n-1
 	}
-	if s.sums {
+	s.started = s.started || s.next != stateStarts{}
+	if s.sums && s.started {
 		t.sumResets(&t.states[n])
 	}
 }
@@ -197,7 +214,7 @@ func (t *Timeline) startsOf(first, last int) stateStarts {
 func (t *Timeline) startedRate(p *Plan, w Slice, x extent) float64 {
 	oldest, newest := &t.states[t.head], &t.states[t.end-1]
 	increase, resets := newest.b-oldest.a, t.resetsOf(oldest.firstEvent, newest.endEvent)
-	if t.starts.sums && len(resets) > 0 {
+	if t.starts.sums && t.starts.started && len(resets) > 0 {
 		all := t.starts.window.moveTo(resets, newest.endEvent)
 		all.add(increase)
 		increase, resets = all.Sum+all.Carry, nil

@@ -49,7 +49,7 @@ func (t *Timeline) Shortcut() Shortcut {
 // EndsSuffice reports whether AddEnds may replace AddValues for any samples of a day.
 func (t *Timeline) EndsSuffice(d *summary.Day) bool {
 	switch f := t.function; {
-	case d.Markers, t.starts != nil && d.Starts.Kind != summary.Cumulative:
+	case d.Markers, t.StartsOf(d).Kind != summary.Cumulative:
 		return false
 	case f.Sums() || f == Changes:
 		return d.Changes == 0
@@ -63,11 +63,12 @@ func (t *Timeline) EndsSuffice(d *summary.Day) bool {
 func (t *Timeline) AddDay(d *summary.Day) bool {
 	f, events := t.function, uint32(0)
 	resets, listed := d.Resets()
-	switch t.SetStarts(d.Starts.First, d.Starts.Last); {
+	starts := t.StartsOf(d)
+	switch t.SetStarts(starts.First, starts.Last); {
 	case t.TakesDeltas(d):
 		t.AddDeltas(d.First, d.Last, int(d.Samples), d.FirstValue, d.LastValue, Total{d.Sum, d.Carry})
 		return true
-	case f.selects() && d.Markers, f.listsResets() && !listed, t.starts != nil && d.Starts.Kind != summary.Cumulative:
+	case f.selects() && d.Markers, f.listsResets() && !listed, starts.Kind != summary.Cumulative:
 		return false
 	case f.combines():
 		t.AddSummary(d.First, d.Last, int(d.Samples), &d.Values)
@@ -107,7 +108,7 @@ func (t *Timeline) AddSummary(first, last int64, n int, v *summary.Values) {
 func (t *Timeline) reset() {
 	*t = Timeline{function: t.function, states: t.states[:0], resets: t.resets[:0], starts: t.starts}
 	if s := t.starts; s != nil {
-		*s = timelineStarts{all: s.all[:0], overlap: noOverlap, sums: s.sums, window: slidingSum{front: s.window.front[:0]}}
+		*s = timelineStarts{all: s.all[:0], overlap: noOverlap, sums: s.sums, rule: s.rule, window: slidingSum{front: s.window.front[:0]}}
 	}
 }
 

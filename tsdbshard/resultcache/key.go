@@ -44,7 +44,7 @@ func (e *Evaluation) appendViews(key []byte) []byte {
 func appendSteps(key []byte, p *kernel.Plan) []byte {
 	phase := p.Start - numberOf(p.Start, p.Step)*p.Step
 	key = appendNumbers(key, phase, p.Step, p.Window, p.Lookback, p.Offset, int64(p.Function), int64(p.Aggregation), int64(p.Top))
-	key = appendFlags(key, p.StartTimestamps, p.Bucketless, p.Without, p.Bottom)
+	key = appendFlags(appendStarts(key, p), p.Bucketless, p.Without, p.Bottom)
 	key = binary.AppendUvarint(key, math.Float64bits(p.Parameter))
 	key = binary.AppendUvarint(key, math.Float64bits(p.TrendFactor))
 	key = appendNumbers(key, int64(len(p.Grouping)), int64(len(p.Operations)))
@@ -59,10 +59,15 @@ func appendSteps(key []byte, p *kernel.Plan) []byte {
 	return key
 }
 
+// appendStarts appends which start timestamps a plan uses.
+func appendStarts(key []byte, p *kernel.Plan) []byte {
+	return appendNumbers(appendFlags(key, p.StartTimestamps, p.StartRule.Hides), p.StartRule.From)
+}
+
 // appendStates appends how a plan computes states from the selected series, and their slices.
 func appendStates(key []byte, p *kernel.Plan) []byte {
 	key = appendNumbers(key, int64(p.Function), int64(len(p.Slices)))
-	key = appendFlags(key, p.StartTimestamps, p.SumsResets())
+	key = appendFlags(appendStarts(key, p), p.SumsResets())
 	for _, s := range p.Slices {
 		key = appendNumbers(key, s.After, s.UpTo)
 	}

@@ -19,11 +19,11 @@ func TestTheKeyOfStepsHasAllThatAStepDependsOn(t *testing.T) {
 	p := &kernel.Plan{Step: 7, Operations: []kernel.Operation{{}}}
 	e := Evaluation{Plan: p}
 	seen := map[string]bool{e.stepsKey(): true}
-	for _, of := range []reflect.Value{reflect.ValueOf(&p.Operations[0]).Elem(), reflect.ValueOf(p).Elem()} {
+	for _, of := range []reflect.Value{reflect.ValueOf(&p.Operations[0]).Elem(), reflect.ValueOf(&p.StartRule).Elem(), reflect.ValueOf(p).Elem()} {
 		for i := range of.NumField() {
 			name, v := of.Type().Field(i).Name, of.Field(i)
 			switch {
-			case elsewhere[name] != "":
+			case elsewhere[name] != "", name == "StartRule": // whose fields have had their turn
 				continue
 			case name == "Matchers":
 				p.Matchers = []*labels.Matcher{{}}

@@ -67,7 +67,8 @@ func needsStretch(plan *kernel.Plan, ends *histograms.Table, row int) bool {
 	}
 	suffices := plan.IsRate()
 	if r.Hint == histogram.GaugeType {
-		suffices = plan.AddsDeltas()
+		isHidden := plan.IsRate() && plan.StartRule.Of(r.Start, ends.Times[row]) == 0
+		suffices = plan.AddsDeltas() && !isHidden
 	}
 	return !suffices || plan.Cuts(ends.Times[row-1], ends.Times[row])
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate/internal/base/cursor"
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/histograms"
 )
@@ -60,6 +61,8 @@ func IsWorthStoring(ends *histograms.Table) bool {
 type HistogramMaker struct {
 	// Starts lets summaries have start timestamps and deltas.
 	Starts bool
+	// Unmixed denies a summary to deltas of which only some have plain starts; see Maker.Unmixed.
+	Unmixed bool
 
 	deltas           histograms.Adder
 	decoder          chunk.TableDecoder
@@ -141,6 +144,8 @@ func (m *HistogramMaker) addRows(t *histograms.Table, from int, unpacked bool) (
 	for i := from; i < len(t.Rows); i++ {
 		switch gauge := t.Rows[i].Hint == histogram.GaugeType; {
 		case gauge && (!m.Starts || !t.IsDelta(i)) || len(m.ends.Rows) > maxEnds || unpacked && !t.LayoutOf(i).IsValid():
+			return false
+		case gauge && m.Unmixed && i > 0 && deltamark.IsTagged(t.Rows[i].Start) != deltamark.IsTagged(t.Rows[i-1].Start):
 			return false
 		case i > 0 && t.IsSameCounter(i, m.Starts):
 			m.later++

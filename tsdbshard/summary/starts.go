@@ -29,6 +29,16 @@ const (
 	Deltas
 )
 
+// StartsBy returns the starts of a day as a rule shows them.
+func (d *Day) StartsBy(rule deltamark.Rule) Starts {
+	s := Starts{d.Starts.Kind, rule.Of(d.Starts.First, d.First), rule.Of(d.Starts.Last, d.Last)}
+	hidesDeltas := s.Kind == Deltas && (s.First == 0 || s.Last == 0)
+	if hidesDeltas || rule.Divides(d.First, d.Last) {
+		return Starts{}
+	}
+	return s
+}
+
 // SetOneStart sets the starts of a day without Restarts from any of its chunks.
 func (d *Day) SetOneStart(c *chunk.Chunk) {
 	if start, ok := c.OneStart(); ok && !d.Restarts && !deltamark.IsMarked(start) {
@@ -58,7 +68,7 @@ func (m *Maker) SetStarts(day *Day, chunks []chunk.Chunk) (err error) {
 	switch {
 	case s.cumulative:
 		day.Starts = Starts{Cumulative, s.first, s.start}
-	case s.deltas:
+	case s.deltas && !(m.Unmixed && s.mixed):
 		day.Starts = Starts{Deltas, s.first, s.start}
 	}
 	return nil
@@ -68,6 +78,7 @@ func (m *Maker) SetStarts(day *Day, chunks []chunk.Chunk) (err error) {
 type startsSurvey struct {
 	cumulative, deltas bool
 	begun              bool
+	mixed              bool  // some starts are plain, and some are not
 	first              int64 // the start of the first sample
 	// The last sample.
 	start, time int64
@@ -76,19 +87,21 @@ type startsSurvey struct {
 
 func (s *startsSurvey) add(times, starts []int64, values []float64) {
 	for i, v := range values {
-		start := starts[i]
+		stored := starts[i]
+		start := deltamark.Unpin(stored)
 		switch {
 		case value.IsStaleNaN(v):
 			continue
 		case !s.begun:
-			s.begun, s.first = true, start
+			s.begun, s.first = true, stored
 		case deltamark.IsMarked(start):
 			s.cumulative = false
 		default:
-			s.cumulative = s.cumulative && (start == s.start || start >= s.time && v < s.value)
+			s.cumulative = s.cumulative && (stored == s.start || start >= s.time && v < s.value)
 			s.deltas = s.deltas && start >= s.time
 		}
 		s.deltas = s.deltas && start != 0 && start < times[i]
-		s.start, s.time, s.value = start, times[i], v
+		s.mixed = s.mixed || deltamark.IsTagged(stored) != deltamark.IsTagged(s.first)
+		s.start, s.time, s.value = stored, times[i], v
 	}
 }

@@ -67,6 +67,10 @@ const maxChunks = chunk.MaxRows
 
 // Maker computes summaries. It keeps its scratch space. The zero value is ready to use.
 type Maker struct {
+	// Unmixed denies the kind Deltas to a day of which only some starts are plain. A deltamark.Rule may hide those, and
+	// the ends of the day would not show that.
+	Unmixed bool
+
 	decoder chunk.ColumnDecoder
 	values  []float64
 	times   []int64

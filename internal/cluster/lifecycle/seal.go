@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/space"
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
@@ -238,6 +239,8 @@ func fileFormat(set *clusterstate.ReplicaSet, active quorate.Format) quorate.For
 		return min(active, block.LifetimesFormat-1)
 	case begun < block.DeltasFormat:
 		return min(active, block.DeltasFormat-1)
+	case begun < deltamark.PinFormat:
+		return min(active, deltamark.PinFormat-1)
 	}
 	return active
 }

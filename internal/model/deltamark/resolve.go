@@ -24,16 +24,20 @@ func Resolve(prevStart, prevTime, stored, time int64) int64 {
 	return prevTime
 }
 
-// Resolved returns series whose starts are those of Resolve. It is for readers of consecutive samples.
-func Resolved(set storage.SeriesSet) storage.SeriesSet {
-	return seriesSet{set, options{resolves: true, read: math.MinInt64, shown: math.MinInt64}}
+// Rules returns the rule for the starts of a series.
+type Rules func(series labels.Labels) Rule
+
+// Resolved returns series whose starts are those of Resolve, as far as their rules use them. It is for readers of
+// consecutive samples.
+func Resolved(set storage.SeriesSet, rules Rules) storage.SeriesSet {
+	return seriesSet{set, rules, options{resolves: true, read: math.MinInt64, shown: math.MinInt64}}
 }
 
 // ResolvedPart is Resolved for a part of a copy, which will follow another part. The set has the samples from the time
 // read on, and those before the time shown only serve as predecessors. If a series begins with a shown delta that
 // starts before the set, earlier is asked for its predecessor.
-func ResolvedPart(set storage.SeriesSet, read, shown int64, earlier Earlier) storage.SeriesSet {
-	return seriesSet{set, options{resolves: true, read: read, shown: shown, earlier: earlier}}
+func ResolvedPart(set storage.SeriesSet, rules Rules, read, shown int64, earlier Earlier) storage.SeriesSet {
+	return seriesSet{set, rules, options{resolves: true, read: read, shown: shown, earlier: earlier}}
 }
 
 // Earlier returns the samples of a series in a closed range of times, or nil if it has none.
@@ -43,12 +47,13 @@ type Earlier func(series labels.Labels, mint, maxt int64) (chunkenc.Iterator, er
 // may lie just before that, so no delta starts earlier.
 const maxLookback = 32 * 24 * 3600 * 1000
 
-// Unmarked returns series whose starts are those of Start. It is for readers of single samples.
-func Unmarked(set storage.SeriesSet) storage.SeriesSet {
-	return seriesSet{set, options{read: math.MinInt64, shown: math.MinInt64}}
+// Unmarked returns series whose starts are those of Start, as far as their rules use them. It is for readers of single samples.
+func Unmarked(set storage.SeriesSet, rules Rules) storage.SeriesSet {
+	return seriesSet{set, rules, options{read: math.MinInt64, shown: math.MinInt64}}
 }
 
 type options struct {
+	rule        Rule
 	resolves    bool
 	read, shown int64 // see ResolvedPart
 	earlier     Earlier
@@ -56,11 +61,16 @@ type options struct {
 
 type seriesSet struct {
 	storage.SeriesSet
+	rules   Rules
 	options options
 }
 
 // At returns the current series.
-func (s seriesSet) At() storage.Series { return series{s.SeriesSet.At(), s.options} }
+func (s seriesSet) At() storage.Series {
+	current := series{s.SeriesSet.At(), s.options}
+	current.options.rule = s.rules(current.Labels())
+	return current
+}
 
 type series struct {
 	storage.Series
@@ -120,7 +130,8 @@ func (it *iterator) moved(to chunkenc.ValueType) {
 	if it.kind = to; to == chunkenc.ValNone {
 		return
 	}
-	stored, time := it.Iterator.AtST(), it.AtT()
+	time := it.AtT()
+	stored := it.rule.Of(it.Iterator.AtST(), time)
 	if !it.resolves {
 		it.start = Start(stored, time)
 		return
@@ -150,7 +161,7 @@ func (it *iterator) lookBack(start int64) error {
 		if it.lastTime = from - 1; samples == nil {
 			continue
 		}
-		before := iterator{Iterator: samples, options: options{resolves: true, read: math.MinInt64}, lastStart: it.lastStart, lastTime: it.lastTime}
+		before := iterator{Iterator: samples, options: options{rule: it.rule, resolves: true, read: math.MinInt64}, lastStart: it.lastStart, lastTime: it.lastTime}
 		for before.moved(samples.Next()); before.kind != chunkenc.ValNone; {
 			before.moved(samples.Next())
 		}

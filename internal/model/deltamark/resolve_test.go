@@ -58,6 +58,8 @@ func startsOf(set storage.SeriesSet) (starts []int64) {
 	return starts
 }
 
+func allStarts(labels.Labels) Rule { return Rule{} }
+
 func TestResolvedDeltasStartWhereThePreviousSampleEnds(t *testing.T) {
 	delta := func(start, time int64) row { return row{start: Mark(start, 1), time: time} }
 	for name, c := range map[string]struct {
@@ -73,13 +75,13 @@ func TestResolvedDeltasStartWhereThePreviousSampleEnds(t *testing.T) {
 		"a counter":              {[]row{{start: 5, time: 10}, {start: 5, time: 20}, {start: 7, time: 30}}, []int64{5, 5, 7}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, c.want, startsOf(Resolved(setOf(t, chunkenc.ValFloat, c.rows))))
+			require.Equal(t, c.want, startsOf(Resolved(setOf(t, chunkenc.ValFloat, c.rows), allStarts)))
 		})
 	}
 }
 
 func TestAStaleHistogramIsNoPredecessor(t *testing.T) {
-	it := Resolved(setOf(t, chunkenc.ValHistogram, []row{{Mark(5, 1), 10, false}, {0, 15, true}})).At().Iterator(nil)
+	it := Resolved(setOf(t, chunkenc.ValHistogram, []row{{Mark(5, 1), 10, false}, {0, 15, true}}), allStarts).At().Iterator(nil)
 	require.Equal(t, chunkenc.ValHistogram, it.Seek(10))
 	require.Equal(t, chunkenc.ValHistogram, it.Next())
 	require.Equal(t, int64(10), it.(*iterator).lastTime)
@@ -88,8 +90,8 @@ func TestAStaleHistogramIsNoPredecessor(t *testing.T) {
 func TestThePartsOfACopyDoNotOverlap(t *testing.T) {
 	rows := []row{{start: Mark(5, 1), time: 100}, {start: Mark(5, 1), time: 110}, {start: Mark(5, 1), time: 120}}
 	set := setOf(t, chunkenc.ValFloat, rows)
-	require.Equal(t, []int64{100, 110}, startsOf(ResolvedPart(set, 90, 105, nil)))
-	require.Equal(t, []int64{5, 5, 5}, startsOf(Unmarked(set)))
+	require.Equal(t, []int64{100, 110}, startsOf(ResolvedPart(set, allStarts, 90, 105, nil)))
+	require.Equal(t, []int64{5, 5, 5}, startsOf(Unmarked(set, allStarts)))
 }
 
 func TestTheFirstDeltaOfAPartIsResolvedByItsTruePredecessor(t *testing.T) {
@@ -112,13 +114,13 @@ func TestTheFirstDeltaOfAPartIsResolvedByItsTruePredecessor(t *testing.T) {
 			return setOf(t, chunkenc.ValFloat, rows).At().Iterator(nil), nil
 		}
 		set := setOf(t, chunkenc.ValFloat, []row{{start: Mark(c.start, 1), time: read + 100}})
-		require.Equal(t, []int64{c.want}, startsOf(ResolvedPart(set, read, read+50, earlier)), name)
+		require.Equal(t, []int64{c.want}, startsOf(ResolvedPart(set, allStarts, read, read+50, earlier)), name)
 	}
 }
 
 func TestAFailedLookBackEndsTheSamples(t *testing.T) {
 	earlier := func(labels.Labels, int64, int64) (chunkenc.Iterator, error) { return nil, io.ErrUnexpectedEOF }
-	it := ResolvedPart(setOf(t, chunkenc.ValFloat, []row{{start: Mark(5, 1), time: 100}}), 90, 95, earlier).At().Iterator(nil)
+	it := ResolvedPart(setOf(t, chunkenc.ValFloat, []row{{start: Mark(5, 1), time: 100}}), allStarts, 90, 95, earlier).At().Iterator(nil)
 	require.Equal(t, chunkenc.ValNone, it.Next())
 	require.ErrorIs(t, it.Err(), io.ErrUnexpectedEOF)
 }

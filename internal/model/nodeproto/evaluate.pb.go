@@ -79,55 +79,58 @@ const (
 	Function_INSTANT_RATE_WITH_STARTS Function = 80
 	// The start of the newest sample, in seconds. Its states are those of NEWEST over these values.
 	Function_START_TIMESTAMP Function = 87
+	// This is added to one of the five above if Plan.starts_hidden_from applies, so that an older node declines the plan.
+	Function_HIDES_STARTS Function = 128
 )
 
 // Enum value maps for Function.
 var (
 	Function_name = map[int32]string{
-		0:  "NEWEST",
-		1:  "RATE",
-		2:  "INCREASE",
-		3:  "DELTA",
-		4:  "SUM_OVER_TIME",
-		5:  "COUNT_OVER_TIME",
-		6:  "MIN_OVER_TIME",
-		7:  "MAX_OVER_TIME",
-		8:  "LAST_OVER_TIME",
-		9:  "FIRST_OVER_TIME",
-		10: "PRESENT_OVER_TIME",
-		11: "AVERAGE_OVER_TIME",
-		12: "DEVIATION_OVER_TIME",
-		13: "VARIANCE_OVER_TIME",
-		14: "CHANGES",
-		15: "RESETS",
-		16: "INSTANT_RATE",
-		17: "INSTANT_DELTA",
-		18: "QUANTILE_OVER_TIME",
-		19: "DERIVATIVE",
-		20: "PREDICT_LINEAR",
-		21: "TIMESTAMP",
-		22: "LISTED",
-		24: "MEDIAN_DEVIATION_OVER_TIME",
-		25: "TIME_OF_FIRST",
-		26: "TIME_OF_LAST",
-		27: "TIME_OF_MIN",
-		28: "TIME_OF_MAX",
-		29: "INTEGRAL",
-		30: "DOUBLE_SMOOTHING",
-		31: "ANCHORED_RATE",
-		32: "ANCHORED_INCREASE",
-		33: "ANCHORED_DELTA",
-		34: "ANCHORED_CHANGES",
-		35: "ANCHORED_RESETS",
-		36: "SMOOTHED_RATE",
-		37: "SMOOTHED_INCREASE",
-		38: "SMOOTHED_DELTA",
-		39: "SMOOTHED_VALUE",
-		65: "RATE_WITH_STARTS",
-		66: "INCREASE_WITH_STARTS",
-		79: "RESETS_WITH_STARTS",
-		80: "INSTANT_RATE_WITH_STARTS",
-		87: "START_TIMESTAMP",
+		0:   "NEWEST",
+		1:   "RATE",
+		2:   "INCREASE",
+		3:   "DELTA",
+		4:   "SUM_OVER_TIME",
+		5:   "COUNT_OVER_TIME",
+		6:   "MIN_OVER_TIME",
+		7:   "MAX_OVER_TIME",
+		8:   "LAST_OVER_TIME",
+		9:   "FIRST_OVER_TIME",
+		10:  "PRESENT_OVER_TIME",
+		11:  "AVERAGE_OVER_TIME",
+		12:  "DEVIATION_OVER_TIME",
+		13:  "VARIANCE_OVER_TIME",
+		14:  "CHANGES",
+		15:  "RESETS",
+		16:  "INSTANT_RATE",
+		17:  "INSTANT_DELTA",
+		18:  "QUANTILE_OVER_TIME",
+		19:  "DERIVATIVE",
+		20:  "PREDICT_LINEAR",
+		21:  "TIMESTAMP",
+		22:  "LISTED",
+		24:  "MEDIAN_DEVIATION_OVER_TIME",
+		25:  "TIME_OF_FIRST",
+		26:  "TIME_OF_LAST",
+		27:  "TIME_OF_MIN",
+		28:  "TIME_OF_MAX",
+		29:  "INTEGRAL",
+		30:  "DOUBLE_SMOOTHING",
+		31:  "ANCHORED_RATE",
+		32:  "ANCHORED_INCREASE",
+		33:  "ANCHORED_DELTA",
+		34:  "ANCHORED_CHANGES",
+		35:  "ANCHORED_RESETS",
+		36:  "SMOOTHED_RATE",
+		37:  "SMOOTHED_INCREASE",
+		38:  "SMOOTHED_DELTA",
+		39:  "SMOOTHED_VALUE",
+		65:  "RATE_WITH_STARTS",
+		66:  "INCREASE_WITH_STARTS",
+		79:  "RESETS_WITH_STARTS",
+		80:  "INSTANT_RATE_WITH_STARTS",
+		87:  "START_TIMESTAMP",
+		128: "HIDES_STARTS",
 	}
 	Function_value = map[string]int32{
 		"NEWEST":                     0,
@@ -174,6 +177,7 @@ var (
 		"RESETS_WITH_STARTS":         79,
 		"INSTANT_RATE_WITH_STARTS":   80,
 		"START_TIMESTAMP":            87,
+		"HIDES_STARTS":               128,
 	}
 )
 
@@ -595,9 +599,11 @@ type Plan struct {
 	TrendFactor float64 `protobuf:"fixed64,20,opt,name=trend_factor,json=trendFactor,proto3" json:"trend_factor,omitempty"`
 	// How far the window of an anchored function begins before its range. That of a smoothed one also
 	// ends so far after it.
-	Lookback      int64 `protobuf:"zigzag64,21,opt,name=lookback,proto3" json:"lookback,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Lookback int64 `protobuf:"zigzag64,21,opt,name=lookback,proto3" json:"lookback,omitempty"`
+	// For a function with HIDES_STARTS: samples from this time on have no start timestamp, unless it is marked or pinned.
+	StartsHiddenFrom int64 `protobuf:"zigzag64,22,opt,name=starts_hidden_from,json=startsHiddenFrom,proto3" json:"starts_hidden_from,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Plan) Reset() {
@@ -773,6 +779,13 @@ func (x *Plan) GetTrendFactor() float64 {
 func (x *Plan) GetLookback() int64 {
 	if x != nil {
 		return x.Lookback
+	}
+	return 0
+}
+
+func (x *Plan) GetStartsHiddenFrom() int64 {
+	if x != nil {
+		return x.StartsHiddenFrom
 	}
 	return 0
 }
@@ -1445,7 +1458,7 @@ const file_internal_model_nodeproto_evaluate_proto_rawDesc = "" +
 	"\n" +
 	"Evaluation\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\x04R\x04view\x12)\n" +
-	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\x90\x05\n" +
+	"\x04plan\x18\x02 \x01(\v2\x15.quorate.node.v1.PlanR\x04plan\"\xbe\x05\n" +
 	"\x04Plan\x124\n" +
 	"\bmatchers\x18\x01 \x03(\v2\x18.quorate.node.v1.MatcherR\bmatchers\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x12R\x05start\x12\x10\n" +
@@ -1472,7 +1485,8 @@ const file_internal_model_nodeproto_evaluate_proto_rawDesc = "" +
 	"bucketless\x18\x13 \x01(\bR\n" +
 	"bucketless\x12!\n" +
 	"\ftrend_factor\x18\x14 \x01(\x01R\vtrendFactor\x12\x1a\n" +
-	"\blookback\x18\x15 \x01(\x12R\blookback\"\xa4\x01\n" +
+	"\blookback\x18\x15 \x01(\x12R\blookback\x12,\n" +
+	"\x12starts_hidden_from\x18\x16 \x01(\x12R\x10startsHiddenFrom\"\xa4\x01\n" +
 	"\aMatcher\x121\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x1d.quorate.node.v1.Matcher.TypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x14\n" +
@@ -1556,7 +1570,7 @@ const file_internal_model_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\fR\x04text\x12\x12\n" +
 	"\x04ends\x18\x02 \x03(\rR\x04ends\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count*\xe5\x06\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count*\xf8\x06\n" +
 	"\bFunction\x12\n" +
 	"\n" +
 	"\x06NEWEST\x10\x00\x12\b\n" +
@@ -1606,7 +1620,8 @@ const file_internal_model_nodeproto_evaluate_proto_rawDesc = "" +
 	"\x14INCREASE_WITH_STARTS\x10B\x12\x16\n" +
 	"\x12RESETS_WITH_STARTS\x10O\x12\x1c\n" +
 	"\x18INSTANT_RATE_WITH_STARTS\x10P\x12\x13\n" +
-	"\x0fSTART_TIMESTAMP\x10W*U\n" +
+	"\x0fSTART_TIMESTAMP\x10W\x12\x11\n" +
+	"\fHIDES_STARTS\x10\x80\x01*U\n" +
 	"\vAggregation\x12\b\n" +
 	"\x04NONE\x10\x00\x12\a\n" +
 	"\x03SUM\x10\x01\x12\v\n" +

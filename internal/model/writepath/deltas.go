@@ -1,27 +1,41 @@
 package writepath
 
-import "context"
+import (
+	"context"
 
-// DeltasHeader says that samples are of a tenant with deltas, whose rates are wrong without their start
-// timestamps. Its value does not matter, except for TakesMarks.
+	"github.com/quorate/quorate/internal/model/deltamark"
+)
+
+// DeltasHeader says that samples may be deltas, whose rates are wrong without their start timestamps.
 //
-// Answers of remote read have it. Forwarders and imports set it in their writes, so that the receiving tenant
-// uses start timestamps too. A server answers 415 to remote write 1.0. Each of
-// its answers repeats the header, so that the sender can tell it from a receiver that ignores it.
+// In a write, it keeps marked starts (package deltamark). With any value but Pinned, it also pins all other starts. A
+// server answers 415 to remote write 1.0. Each of its answers has the header, with the value Marked or Pinned.
+//
+// In a remote read, it asks for a copy: only the starts that queries use. Answers have it if the tenant has deltas.
 const DeltasHeader = "X-Quorate-Deltas"
 
-// TakesMarks is the value of DeltasHeader in the answers of a server to which writes may send the marked start
-// timestamps of package deltamark.
-const TakesMarks = "marks"
+// The values of DeltasHeader.
+const (
+	// Marked is the answer of a server that takes marks. A newer one gives it only to the value 1, for the sake of 0.7.0.
+	Marked = "marks"
+	// Pinned is the answer of a server that takes pins too. In a write, it says that no plain start is that of a delta.
+	Pinned = "pins"
+	// Unpinned says in a write that any start may be that of a delta.
+	Unpinned = "any"
+)
 
-type marksKey struct{}
+type intakeKey struct{}
 
-// WithMarks returns the context for a remote write whose marked start timestamps are kept. Its tenant must be known to
-// have deltas, and every node must know marks. Other writes lose their marks.
-func WithMarks(ctx context.Context) context.Context { return context.WithValue(ctx, marksKey{}, true) }
+// WithIntake returns the context for a remote write that keeps marks. Its tenant must be known to have deltas.
+func WithIntake(ctx context.Context, starts deltamark.Intake) context.Context {
+	return context.WithValue(ctx, intakeKey{}, starts)
+}
 
-// KeepsMarks reports whether a context is from WithMarks.
-func KeepsMarks(ctx context.Context) bool { return ctx.Value(marksKey{}) != nil }
+// IntakeOf returns what WithIntake has set, or else deltamark.AllPlain.
+func IntakeOf(ctx context.Context) deltamark.Intake {
+	starts, _ := ctx.Value(intakeKey{}).(deltamark.Intake)
+	return starts
+}
 
 // StartsHeader says that samples are of a tenant whose queries use start timestamps. Its value does not matter.
 //

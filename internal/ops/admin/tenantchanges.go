@@ -186,9 +186,6 @@ func (a *tenantAPI) limitsOf(r *http.Request, concerns func(ofFile []limits.Over
 	name := r.FormValue("tenant")
 	if name == "" {
 		m, warnings := a.client.Map(), a.tenantsFile.kept(func(f registry.File) bool { return f.Complete || concerns(f.Limits) })
-		if m.Cluster != nil {
-			warnings = append(warnings, registry.StartTimestampWarnings(m.Cluster.Overrides)...)
-		}
 		return warnedLimits(listLimits(m, nil), warnings), nil
 	}
 	t, err := a.tenancy.Find(r.Context(), name)
@@ -196,7 +193,7 @@ func (a *tenantAPI) limitsOf(r *http.Request, concerns func(ofFile []limits.Over
 		return nil, err
 	}
 	warnings := a.tenantsFile.keptOf(t, func(t registry.Tenant) bool { return concerns(t.Limits) })
-	return warnedLimits(listLimits(a.client.Map(), registry.OwnLimits(t)), append(warnings, registry.StartTimestampWarnings(t.Overrides)...)), nil
+	return warnedLimits(listLimits(a.client.Map(), t.Overrides), warnings), nil
 }
 
 // warnedLimits returns limits with some warnings, and those about their patterns.

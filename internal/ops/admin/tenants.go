@@ -175,7 +175,7 @@ func (a *tenantAPI) describeTenant(r *http.Request) (any, error) {
 		return nil, err
 	}
 	m := a.client.Map()
-	d := TenantDetails{Tenant: a.listTenant(m, t), Limits: listLimits(m, registry.OwnLimits(t))}
+	d := TenantDetails{Tenant: a.listTenant(m, t), Limits: listLimits(m, t.Overrides)}
 	d.Shortening = a.tenancy.TenantShortening(t, retention, a.now()).String()
 	for _, p := range t.Placements {
 		placement := Placement{From: placedFrom(p.From)}

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/model/nodeproto"
 	"github.com/quorate/quorate/tsdbshard/kernel"
 	"github.com/quorate/quorate/tsdbshard/selection"
@@ -28,6 +29,10 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 	if p.StartTimestamps {
 		m.Function |= withStarts
 	}
+	if p.StartRule.Hides {
+		m.Function |= nodeproto.Function_HIDES_STARTS
+		m.StartsHiddenFrom = p.StartRule.From
+	}
 	for _, s := range p.Slices {
 		m.Slices = append(m.Slices, s.After, s.UpTo)
 	}
@@ -42,14 +47,16 @@ func planMessage(p *kernel.Plan) *nodeproto.Plan {
 // readPlan returns the plan of a message. If this binary does not know a part of the
 // plan, the error is kernel.ErrNotTaken.
 func readPlan(m *nodeproto.Plan) (*kernel.Plan, error) {
+	function := m.GetFunction() &^ nodeproto.Function_HIDES_STARTS
 	p := &kernel.Plan{
 		Start: m.GetStart(), End: m.GetEnd(), Step: m.GetStep(), Window: m.GetWindow(), Offset: m.GetOffset(), Oldest: m.GetOldest(),
-		Function: kernel.Function(m.GetFunction() &^ withStarts), Aggregation: kernel.Aggregation(m.GetAggregation()),
+		Function: kernel.Function(function &^ withStarts), Aggregation: kernel.Aggregation(m.GetAggregation()),
 		Grouping: m.GetGrouping(), Without: m.GetWithout(), Top: int(m.GetTop()), Bottom: m.GetBottom(), Bucketless: m.GetBucketless(),
-		Parameter: m.GetParameter(), Long: m.GetLong(), Keys: m.GetKeys(), StartTimestamps: m.GetFunction()&withStarts != 0,
+		Parameter: m.GetParameter(), Long: m.GetLong(), Keys: m.GetKeys(), StartTimestamps: function&withStarts != 0,
 		TrendFactor: m.GetTrendFactor(), Lookback: m.GetLookback(),
+		StartRule: deltamark.Rule{Hides: function != m.GetFunction(), From: m.GetStartsHiddenFrom()},
 	}
-	known := nodeproto.Function_name[int32(m.GetFunction())] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
+	known := nodeproto.Function_name[int32(function)] != "" && nodeproto.Aggregation_name[int32(m.GetAggregation())] != ""
 	for _, o := range m.GetOperations() {
 		known = known && nodeproto.Operation_Operator_name[int32(o.GetOperator())] != ""
 		if o.GetOperator() == nodeproto.Operation_DROP_BUCKETS {

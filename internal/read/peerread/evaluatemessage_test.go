@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/workers"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/model/nodeproto"
 	"github.com/quorate/quorate/tsdbshard/kernel"
 )
@@ -40,6 +41,19 @@ func TestPlansGoThroughMessages(t *testing.T) {
 	got.Matchers = want.Matchers // which have compiled expressions
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// An older node knows no function with the bit HIDES_STARTS, and declines the plan.
+func TestProtocol52TheRuleOfStartsGoesThroughMessages(t *testing.T) {
+	for _, until := range []int64{math.MinInt64, 0, 5, math.MaxInt64} {
+		want := &kernel.Plan{Step: 1, Function: kernel.Rate, StartTimestamps: true, StartRule: deltamark.PlainUntil(until)}
+		m := planMessage(want)
+		require.Equal(t, until == math.MaxInt64, m.GetFunction() == nodeproto.Function_RATE_WITH_STARTS)
+		got, err := readPlan(m)
+		require.NoError(t, err)
+		got.Matchers = nil
+		require.Equal(t, want, got)
 	}
 }
 

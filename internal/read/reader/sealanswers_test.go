@@ -215,7 +215,8 @@ type sealDays struct {
 }
 
 // newSealDays writes the days in pieces, with flushes between them, and some samples twice or out of order.
-func newSealDays(t *testing.T, r *Rig, rng *rand.Rand) *sealDays {
+// Before that, it applies any changes to their series.
+func newSealDays(t *testing.T, r *Rig, rng *rand.Rand, changes ...func(*sealDays)) *sealDays {
 	t.Helper()
 	d := &sealDays{history: newHistory(t, r, rng, Now.Truncate(time.Hour).UnixMilli())}
 	d.end = d.start / sealDay * sealDay
@@ -224,6 +225,9 @@ func newSealDays(t *testing.T, r *Rig, rng *rand.Rand) *sealDays {
 		r.PlanShards(t, 1, quorate.TimeRange{Start: from, End: from + sealDay}, wire.ShardHashVersion, 1+rng.IntN(2))
 	}
 	d.series = d.randomSeries()
+	for _, change := range changes {
+		change(d)
+	}
 	d.late = make([][]chunk.Sample, len(d.series))
 	for i := range d.series {
 		if s := &d.series[i]; rng.IntN(4) == 0 {

@@ -9,10 +9,12 @@ import (
 
 // JSONLines writes VictoriaMetrics' format of JSON lines.
 type JSONLines struct {
-	// Starts adds "start_timestamps" to the lines that have any. Deltas also adds "deltas":true to those, which
-	// says that their tenant has deltas. Lines of marked deltas have both, and "temporality":"delta".
+	// Starts adds "start_timestamps" to the lines that have plain ones. Lines of pinned starts always have them, and
+	// "deltas":true. Those of marked deltas also have "temporality":"delta".
 	// VictoriaMetrics ignores all three (lib/protoparser/vmimport/parser.go).
-	Starts, Deltas bool
+	Starts bool
+	// UnmarkedUntil is the time (ms) before which plain starts are written as pinned ones, or 0.
+	UnmarkedUntil int64
 
 	clock Clock
 	// The times of the last line and their text. The series of one scrape share them.
@@ -22,58 +24,75 @@ type JSONLines struct {
 	starts []int64
 }
 
-// Append appends a line with the samples of a run. Where the run changes between marked deltas and other samples with
-// start timestamps, another line begins.
+// lineKind says what the start timestamps of a line are.
+type lineKind uint8
+
+const (
+	plainLine lineKind = iota
+	pinnedLine
+	markedLine
+)
+
+// Append appends a line with the samples of a run. Where the kind of their start timestamps changes, another line begins.
 func (j *JSONLines) Append(to []byte, of *Run) []byte {
-	if !slices.ContainsFunc(of.Starts, deltamark.IsMarked) {
-		return j.appendLine(to, of, false)
+	if len(of.Starts) == 0 {
+		return j.appendLine(to, of, plainLine)
 	}
 	for from := 0; from < len(of.Times); {
-		end, marked := endOfLine(of, from)
+		end, kind := j.endOfLine(of, from)
 		j.starts = j.starts[:0]
 		for i := from; i < min(end, len(of.Starts)); i++ {
 			j.starts = append(j.starts, deltamark.Start(of.Starts[i], of.Times[i]))
 		}
-		to = j.appendLine(to, &Run{of.Series, of.Times[from:end], of.Values[from:end], j.starts}, marked)
+		to = j.appendLine(to, &Run{of.Series, of.Times[from:end], of.Values[from:end], j.starts}, kind)
 		from = end
 	}
 	return to
 }
 
-// endOfLine returns the end of the line that begins at a sample, and whether its starts are marked. Samples without a
-// start fit any line.
-func endOfLine(of *Run, from int) (end int, marked bool) {
+// endOfLine returns the end and the kind of the line that begins at a sample. Samples without a start fit any line.
+func (j *JSONLines) endOfLine(of *Run, from int) (end int, kind lineKind) {
 	begun := false
 	for i := from; i < len(of.Starts); i++ {
-		switch start := of.Starts[i]; {
-		case start == 0:
+		switch own := j.kindOf(of.Starts[i], of.Times[i]); {
+		case of.Starts[i] == 0:
 		case !begun:
-			begun, marked = true, deltamark.IsMarked(start)
-		case marked != deltamark.IsMarked(start):
-			return i, marked
+			begun, kind = true, own
+		case own != kind:
+			return i, kind
 		}
 	}
-	return len(of.Times), marked
+	return len(of.Times), kind
 }
 
-func (j *JSONLines) appendLine(to []byte, of *Run, marked bool) []byte {
+func (j *JSONLines) kindOf(stored, time int64) lineKind {
+	switch {
+	case deltamark.IsMarked(stored):
+		return markedLine
+	case deltamark.IsPinned(stored), j.UnmarkedUntil > 0 && time < j.UnmarkedUntil:
+		return pinnedLine
+	}
+	return plainLine
+}
+
+func (j *JSONLines) appendLine(to []byte, of *Run, kind lineKind) []byte {
 	to = appendMetric(append(to, `{"metric":`...), of.Series)
 	to = appendValues(append(to, `,"values":[`...), of.Values)
 	if !slices.Equal(j.times, of.Times) {
 		j.times, j.text = append(j.times[:0], of.Times...), j.appendTimes(j.text[:0], of.Times)
 	}
 	to = append(append(to, `],"timestamps":[`...), j.text...)
-	if !marked && (!j.Starts || len(of.Starts) == 0) {
+	if kind == plainLine && (!j.Starts || len(of.Starts) == 0) {
 		return append(to, "]}\n"...)
 	}
 	to = j.appendTimes(append(to, `],"start_timestamps":[`...), of.Starts)
 	for range len(of.Times) - len(of.Starts) {
 		to = append(to, ",0"...)
 	}
-	if marked {
+	if kind == markedLine {
 		return append(to, "],\"deltas\":true,\"temporality\":\"delta\"}\n"...)
 	}
-	if j.Deltas {
+	if kind == pinnedLine {
 		return append(to, "],\"deltas\":true}\n"...)
 	}
 	return append(to, "]}\n"...)

@@ -100,11 +100,21 @@ func FuzzCell(f *testing.F) {
 func TestDeltasHaveLinesOfTheirOwn(t *testing.T) {
 	delta := deltamark.Mark(15, 1)
 	run := Run{Series: labels.FromStrings("a", "b"), Times: []int64{10, 20, 30, 40, 50}, Values: []float64{1, 2, 3, 4, 5}, Starts: []int64{5, delta, 0, delta}}
-	lines := JSONLines{Starts: true, Deltas: true}
+	lines := JSONLines{Starts: true, UnmarkedUntil: 11}
 	const want = `{"metric":{"a":"b"},"values":[1],"timestamps":[10],"start_timestamps":[5],"deltas":true}
 {"metric":{"a":"b"},"values":[2,3,4,5],"timestamps":[20,30,40,50],"start_timestamps":[15,0,15,0],"deltas":true,"temporality":"delta"}
 `
 	if got := string(lines.Append(nil, &run)); got != want {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestOnlyTheLinesOfPinnedStartsSayThatTheyCount(t *testing.T) {
+	run := Run{Series: labels.FromStrings("a", "b"), Times: []int64{10, 20}, Values: []float64{1, 2}, Starts: []int64{deltamark.Pin(5, 10), 5}}
+	const want = `{"metric":{"a":"b"},"values":[1],"timestamps":[10],"start_timestamps":[5],"deltas":true}
+{"metric":{"a":"b"},"values":[2],"timestamps":[20]}
+`
+	if got := string(new(JSONLines).Append(nil, &run)); got != want {
 		t.Errorf("got %s", got)
 	}
 }

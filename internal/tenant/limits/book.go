@@ -17,8 +17,16 @@ type Book struct {
 // tenant's own.
 type Version struct {
 	Common, Own uint64
-	// HasDeltas becomes Limits.HasDeltas.
-	HasDeltas bool
+	// Deltas becomes Limits.Deltas.
+	Deltas Deltas
+}
+
+// Deltas says which deltas a tenant has stored.
+type Deltas struct {
+	// Any means that it may have some. Otherwise its queries need not look for them.
+	Any bool
+	// UnmarkedUntil is the time (ms) before which some may have plain start timestamps. It needs Any.
+	UnmarkedUntil int64
 }
 
 type page struct {
@@ -38,7 +46,7 @@ func (b *Book) Limits(tenant quorate.TenantID, version Version, read func() (com
 	common, own := read()
 	l.Apply(common)
 	l.Apply(own)
-	l.LabelRules, l.HasDeltas = rulesOf(common, own), version.HasDeltas
+	l.LabelRules, l.Deltas = rulesOf(common, own), version.Deltas
 	l.Pairs.Chosen = slices.ContainsFunc(slices.Concat(common, own), func(o Override) bool { return o.Name == acceptPairs })
 	b.pages.Store(tenant, &page{version, &l})
 	return &l

@@ -66,11 +66,10 @@ type Limits struct {
 	Blocked BlockedQueries
 	// Functions are the experimental functions that queries and rules may use.
 	Functions Functions
-	// StartTimestamps lets rate and similar functions use the start timestamps of samples. Only
-	// then may the tenant store deltas.
+	// StartTimestamps lets rate and similar functions use the start timestamps of all samples, not only those of deltas.
 	StartTimestamps bool
-	// HasDeltas is no option, but the fact that the tenant has stored deltas.
-	HasDeltas bool
+	// Deltas is no option, but says what the tenant has stored.
+	Deltas Deltas
 
 	// Limits for rule groups.
 	MinRuleInterval                 model.Duration
@@ -170,7 +169,7 @@ var all = []limit{
 	{"max_concurrent_queries", "Queries that run at the same time on one node. Others wait.", func(l *Limits) any { return &l.MaxQueries }, false, 0},
 	{BlockedLimit, "Up to 256 [queries or patterns](#block-a-query) that are rejected (400).", func(l *Limits) any { return &l.Blocked }, false, 0},
 	{FunctionsLimit, "The [experimental PromQL functions](queries.md#experimental-functions) that queries and rules may use: `all`, `none`, or names such as `info,limitk`. Replaces the setting `query.experimental_functions`.", func(l *Limits) any { return &l.Functions }, false, 0},
-	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use start timestamps, so that a new counter's first increment counts. A tenant's first delta turns this on for good. A query over several tenants uses them if one of the tenants does.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
+	{UseStartTimestamps, "Lets `rate`, `increase`, `irate` and `resets` use the start timestamps of cumulative series, so that a new counter's first increment counts. Deltas do not need it.", func(l *Limits) any { return &l.StartTimestamps }, false, 0},
 	{MinRuleIntervalLimit, "The shortest `interval` of a [rule group](rules.md#limits); 1 s by default (400 below). The default interval of a minute is always allowed.", func(l *Limits) any { return &l.MinRuleInterval }, false, 0},
 	{MaxRulesPerGroupLimit, "Rules of a group; 2,000 by default (400 above).", func(l *Limits) any { return &l.MaxRulesPerGroup }, false, 0},
 	{MaxRuleGroupsLimit, "Rule groups of the tenant; 1,000 by default, and at most. Further ones are rejected (400).", func(l *Limits) any { return &l.MaxRuleGroups }, false, 0},
@@ -241,7 +240,7 @@ func (l *Limits) List(used map[string]float64) []Value {
 }
 
 // ForQuery returns the limits for a query over two tenants: the lower one of each. Either
-// may be nil, for a tenant without limits.
+// may be nil, for a tenant without limits. StartTimestamps and Deltas hold only for a tenant's own series, and are not merged.
 func ForQuery(a, b *Limits) *Limits {
 	if a == nil || b == nil {
 		if a == nil {
@@ -256,23 +255,11 @@ func ForQuery(a, b *Limits) *Limits {
 	} {
 		*l.to = lowest(*l.to, *l.other)
 	}
-	merged.StartTimestamps = a.StartTimestamps || b.StartTimestamps // rates over deltas would be wrong without
-	merged.HasDeltas = a.HasDeltas || b.HasDeltas
 	merged.Blocked = slices.Concat(a.Blocked, b.Blocked)
 	merged.Weight = min(cmp.Or(a.Weight, 1), cmp.Or(b.Weight, 1))
 	merged.MaxQueryRange = lowest(merged.MaxQueryRange, b.MaxQueryRange)
 	merged.MaxQueryTime = lowest(merged.MaxQueryTime, b.MaxQueryTime)
 	return &merged
-}
-
-// ForOwner is ForQuery for a query whose owner is not read. So the owner's options change no value.
-func ForOwner(read, owner *Limits) *Limits {
-	if owner == nil {
-		return read
-	}
-	bounds := *owner
-	bounds.StartTimestamps, bounds.HasDeltas = false, false
-	return ForQuery(read, &bounds)
 }
 
 // lowest returns the lower of two limits, of which 0 means none.

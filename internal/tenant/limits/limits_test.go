@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/common/model"
-	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 )
@@ -100,7 +99,7 @@ func TestEveryFieldHasALimit(t *testing.T) {
 			name := path + v.Type().Field(i).Name
 			if v.Field(i).Kind() == reflect.Struct {
 				list(v.Field(i), name+".")
-			} else if !slices.Contains([]string{"LabelRules", "HasDeltas", "Pairs.Chosen"}, name) { // the Book derives these
+			} else if !slices.Contains([]string{"LabelRules", "Deltas.Any", "Deltas.UnmarkedUntil", "Pairs.Chosen"}, name) { // the Book derives these
 				fields[v.Field(i).Addr().Interface()] = name
 			}
 		}
@@ -162,16 +161,4 @@ func BenchmarkLimitsOfATenant(b *testing.B) {
 	for b.Loop() {
 		book.Limits(1, Version{Common: 1, Own: 1}, func() (common, own []Override) { return nil, nil })
 	}
-}
-
-func TestTheOwnerOfAQueryLimitsItAndChangesNoValue(t *testing.T) {
-	owner := &Limits{MaxQuerySeries: 5, StartTimestamps: true, HasDeltas: true}
-	for _, read := range []*Limits{nil, {MaxQuerySeries: 9}} {
-		merged := ForOwner(read, owner)
-		require.Equal(t, 5, merged.MaxQuerySeries)
-		require.False(t, merged.StartTimestamps)
-		require.False(t, merged.HasDeltas)
-	}
-	require.True(t, owner.StartTimestamps)
-	require.True(t, ForOwner(&Limits{StartTimestamps: true}, owner).StartTimestamps)
 }

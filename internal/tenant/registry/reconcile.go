@@ -130,7 +130,7 @@ func (r Registry) reconcileTenant(ctx context.Context, name string, want Tenant,
 		}
 	}
 	r.reconcileRetention(ctx, name, t, want, do)
-	if differ(t.Overrides, want.Limits) { // without checkDeltas, since one line of a file must not hold up its others
+	if differ(t.Overrides, want.Limits) {
 		do(fmt.Sprintf("set the limits of tenant %q", name), func() error { return r.storeLimits(ctx, t.ID, want.Limits) })
 	}
 }

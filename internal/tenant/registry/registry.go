@@ -97,9 +97,6 @@ func (r Registry) SetLimits(ctx context.Context, name string, changes []limits.O
 		if err != nil {
 			return err
 		}
-		if err := checkDeltas(t, changes); err != nil {
-			return err
-		}
 		id = t.ID
 	}
 	return r.storeLimits(ctx, id, changes)

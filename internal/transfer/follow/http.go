@@ -278,7 +278,7 @@ func (s *stream) Rows(ctx context.Context, rows []wire.Batch) error {
 	starts, _ := StartsOf(ctx, s.metadata, s.tenant, rows) // a stream goes on without the metadata leader
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lines.Starts, s.lines.Deltas = starts.Used, starts.Deltas
+	s.lines.Starts, s.lines.UnmarkedUntil = starts.Plain, starts.UnmarkedUntil
 	for i := range rows {
 		err := s.runs.each(&rows[i], func(run *sampletext.Run) error {
 			if !s.filter.Admits(run.Series) {

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/model/wire"
+	"github.com/quorate/quorate/internal/tenant/registry"
 )
 
 // StartsMetadata also knows what start timestamps mean to a tenant.
@@ -18,35 +19,46 @@ type StartsMetadata interface {
 
 // Starts says what the start timestamps of some rows mean. It is zero if they have none.
 type Starts struct {
-	// Used means that the tenant's queries use them, and Deltas that it has deltas.
-	Used, Deltas bool
+	// Used means that the tenant's queries use some of them, and Plain that they use all.
+	Used, Plain bool
+	// Deltas means that some count in any tenant: they are marked or pinned, or their samples lie before UnmarkedUntil.
+	Deltas bool
+	// UnmarkedUntil is the result of registry.UnmarkedUntil, if Deltas is set. A copy pins the starts before it.
+	UnmarkedUntil int64
 }
 
-// StartsOf returns the Starts of rows that were just read. With an error, they are used, and may be deltas.
-//
-// A tenant's first delta may reach this node before the record that the tenant has deltas. So a mark is proof enough.
+// StartsOf returns the Starts of rows that were just read. With an error, all of them are used.
 func StartsOf(ctx context.Context, m StartsMetadata, id quorate.TenantID, rows []wire.Batch) (Starts, error) {
-	if !hasStart(rows, func(start int64) bool { return start != 0 }) {
+	if !hasStart(rows, func(start, _ int64) bool { return start != 0 }) {
 		return Starts{}, nil
 	}
-	tenant, _, err := m.TenantMap(ctx, id)
+	tenant, cluster, err := m.TenantMap(ctx, id)
 	if err != nil {
-		return Starts{Used: true}, err
+		return Starts{Used: true, Plain: true}, err
 	}
-	if tenant.HasDeltas || hasStart(rows, deltamark.IsMarked) {
-		return Starts{Used: true, Deltas: true}, nil
+	plain, err := m.UsesStarts(ctx, tenant.Name)
+	if err != nil {
+		return Starts{Used: true, Plain: true}, err
 	}
-	used, err := m.UsesStarts(ctx, tenant.Name)
-	return Starts{Used: used || err != nil}, err
+	until := registry.UnmarkedUntil(&tenant, cluster.IdentitiesFrom())
+	if hasStart(rows, func(start, time int64) bool { return deltamark.IsTagged(deltamark.PinBefore(until, start, time)) }) {
+		return Starts{Used: true, Plain: plain, Deltas: true, UnmarkedUntil: until}, nil
+	}
+	return Starts{Used: plain, Plain: plain}, nil
 }
 
-func hasStart(rows []wire.Batch, matches func(start int64) bool) bool {
-	for i := range rows {
-		if slices.ContainsFunc(rows[i].StartTimestamps, matches) || slices.ContainsFunc(rows[i].HistogramStartTimestamps, matches) {
-			return true
+func hasStart(rows []wire.Batch, matches func(start, time int64) bool) bool {
+	among := func(starts, times []int64) bool {
+		for i, start := range starts {
+			if matches(start, times[i]) {
+				return true
+			}
 		}
+		return false
 	}
-	return false
+	return slices.ContainsFunc(rows, func(b wire.Batch) bool {
+		return among(b.StartTimestamps, b.Timestamps) || among(b.HistogramStartTimestamps, b.HistogramTimestamps)
+	})
 }
 
 // StartOf returns an element of a batch's column of start timestamps, which may be empty.

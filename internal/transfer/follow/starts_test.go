@@ -2,6 +2,7 @@ package follow
 
 import (
 	"context"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,10 +17,11 @@ import (
 type oneTenant struct {
 	Metadata
 	hasDeltas, limit bool
+	markedFrom       int64
 }
 
 func (m oneTenant) TenantMap(context.Context, quorate.TenantID) (clusterstate.Tenant, *clusterstate.Map, error) {
-	return clusterstate.Tenant{HasDeltas: m.hasDeltas}, nil, nil
+	return clusterstate.Tenant{HasDeltas: m.hasDeltas, FormerDeltasUntil: m.markedFrom}, &clusterstate.Map{Cluster: &clusterstate.Cluster{Format: quorate.NewestFormat}}, nil
 }
 
 func (m oneTenant) UsesStarts(context.Context, string) (bool, error) { return m.limit, nil }
@@ -32,11 +34,13 @@ func TestWhatTheStartsOfRowsMean(t *testing.T) {
 	}{
 		"no start":                           {oneTenant{hasDeltas: true, limit: true}, 0, Starts{}},
 		"a counter":                          {oneTenant{}, 5, Starts{}},
-		"a counter, with the limit":          {oneTenant{limit: true}, 5, Starts{Used: true}},
-		"a delta without a mark":             {oneTenant{hasDeltas: true}, 5, Starts{Used: true, Deltas: true}},
-		"a delta before its tenant's record": {oneTenant{}, deltamark.Mark(5, 1), Starts{Used: true, Deltas: true}},
+		"a counter, with the limit":          {oneTenant{limit: true}, 5, Starts{Used: true, Plain: true}},
+		"a delta without a mark":             {oneTenant{hasDeltas: true, markedFrom: 11}, 5, Starts{Used: true, Deltas: true, UnmarkedUntil: 11}},
+		"a counter beside deltas":            {oneTenant{hasDeltas: true, markedFrom: 10}, 5, Starts{}},
+		"a delta before its tenant's record": {oneTenant{}, deltamark.Mark(5, 1), Starts{Used: true, Deltas: true, UnmarkedUntil: math.MinInt64}},
 	} {
-		for _, rows := range []wire.Batch{{StartTimestamps: []int64{0, c.start}}, {HistogramStartTimestamps: []int64{0, c.start}}} {
+		times, sent := []int64{9, 10}, []int64{0, c.start}
+		for _, rows := range []wire.Batch{{Timestamps: times, StartTimestamps: sent}, {HistogramTimestamps: times, HistogramStartTimestamps: sent}} {
 			starts, err := StartsOf(t.Context(), c.tenant, 1, []wire.Batch{rows})
 			require.NoError(t, err)
 			require.Equal(t, c.want, starts, name)

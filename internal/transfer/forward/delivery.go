@@ -35,8 +35,8 @@ type delivery struct {
 	// speaksVersion2 that it has answered a request of 2.0 with its counts.
 	asksForVersion2, speaksVersion2 atomic.Bool
 	warnOfStarts                    sync.Once
-	// takesMarks is valid once askedForMarks is set; see startFormFor.
-	askedForMarks, takesMarks atomic.Bool
+	// takes is writepath.DeltasHeader of the endpoint's answers, or nil until it has been asked; see bodyOf.
+	takes atomic.Pointer[string]
 
 	mu        sync.Mutex
 	notBefore time.Time // by Retry-After

@@ -37,6 +37,8 @@ type body struct {
 	version2 bool
 	// starts sets writepath.DeltasHeader, or else writepath.StartsHeader.
 	starts follow.Starts
+	// pinned means that the body has all marks and pins.
+	pinned bool
 }
 
 // answer is the result of one request.
@@ -116,9 +118,12 @@ func (e *endpoint) post(ctx context.Context, b body, attempt int) answer {
 	header.Set(remote.RemoteWriteVersionHeader, version)
 	header.Set(quorate.ForwardedHeader, "1")
 	header.Set(quorate.ImportHeader, "1") // a forwarder can wait until there is room for old samples
-	if b.starts.Deltas {
-		header.Set(writepath.DeltasHeader, "1")
-	} else if b.starts.Used {
+	switch {
+	case b.pinned:
+		header.Set(writepath.DeltasHeader, writepath.Pinned)
+	case b.starts.Deltas:
+		header.Set(writepath.DeltasHeader, writepath.Unpinned)
+	case b.starts.Used:
 		header.Set(writepath.StartsHeader, "1")
 	}
 	if attempt > 0 {

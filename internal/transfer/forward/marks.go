@@ -4,57 +4,57 @@ import (
 	"context"
 	"net/http"
 
+	remoteapi "github.com/prometheus/client_golang/exp/api/remote"
+
 	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/model/writepath"
+	"github.com/quorate/quorate/internal/transfer/follow"
 )
 
-// startForm says what a request of remote write 2.0 has of the start timestamps.
-type startForm uint8
+// startForm returns what a request of remote write 2.0 has of the stored start of a sample.
+type startForm func(stored, time int64) int64
 
-const (
-	noStarts startForm = iota
-	// realStarts are those that the senders gave.
-	realStarts
-	// markedStarts also say which samples are deltas. Only Quorate knows them.
-	markedStarts
-)
+func noStarts(int64, int64) int64 { return 0 }
 
-// of returns what is sent of the stored start of a sample.
-func (f startForm) of(stored, time int64) int64 {
-	switch f {
-	case realStarts:
-		return deltamark.Start(stored, time)
-	case markedStarts:
-		return stored
-	default:
-		return 0
-	}
-}
-
-// startFormFor returns the best form of a message's starts that the endpoint takes. If no answer has told that yet, it
-// asks with an empty request: a delta that was stored without its mark would stay so.
-func (d *delivery) startFormFor(ctx context.Context, m message, deltas bool) (startForm, error) {
-	if !deltas || m.countStarts(deltamark.IsMarked) == 0 {
-		return realStarts, nil
-	}
-	if !d.askedForMarks.Load() {
+// bodyOf returns the body of a message with the best form of its starts that the endpoint takes. If no answer has
+// told that yet, it asks with an empty request: a delta that was stored without its mark would stay so.
+func (d *delivery) bodyOf(ctx context.Context, m message, starts follow.Starts) (body, error) {
+	if starts.Deltas && d.takes.Load() == nil {
 		empty := message{}.version2(noStarts)
 		empty.starts.Deltas = true
 		isAnswer := func(a *answer) bool { return a.isFinal() || a.status == http.StatusUnsupportedMediaType }
 		if _, err := d.insist(ctx, empty, isAnswer); err != nil {
-			return noStarts, err
+			return body{}, err
 		}
-		d.askedForMarks.Store(true)
+		d.takes.CompareAndSwap(nil, new(""))
 	}
-	if d.takesMarks.Load() {
-		return markedStarts, nil
+	takes := ""
+	if starts.Deltas {
+		takes = *d.takes.Load()
 	}
-	return realStarts, nil
+	intake := deltamark.AllPlain
+	switch takes {
+	case writepath.Marked:
+		intake = deltamark.KeepMarks
+	case writepath.Pinned:
+		intake = deltamark.KeepPins
+	}
+	// Without a delta beside it, such a start would have gone by remote write 1.0.
+	dropsPlain := !starts.Plain && d.endpoint.chosen != remoteapi.WriteV2MessageType
+	b := m.version2(func(stored, time int64) int64 {
+		start := deltamark.PinBefore(starts.UnmarkedUntil, stored, time)
+		if dropsPlain && !deltamark.IsTagged(start) {
+			return 0
+		}
+		return intake.Stored(start, time)
+	})
+	b.starts, b.pinned = starts, intake == deltamark.KeepPins
+	return b, nil
 }
 
 // noteMarks follows the answers to requests with deltas, since an endpoint may be upgraded or replaced.
 func (d *delivery) noteMarks(b body, a *answer) {
 	if b.starts.Deltas && (a.isSuccess() || a.deltas != "") {
-		d.takesMarks.Store(a.deltas == writepath.TakesMarks)
+		d.takes.Store(new(a.deltas))
 	}
 }

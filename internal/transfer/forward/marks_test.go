@@ -17,16 +17,22 @@ import (
 )
 
 func TestOnlyAnEndpointThatKnowsMarksGetsThem(t *testing.T) {
-	marked := deltamark.Mark(5, 1)
+	marked, pinned := deltamark.Mark(5, 1), deltamark.Pin(5, 10)
 	for name, c := range map[string]struct {
-		chosen remoteapi.WriteMessageType
-		answer string // in writepath.DeltasHeader
-		want   int64
+		chosen       remoteapi.WriteMessageType
+		answer       string // in writepath.DeltasHeader
+		stored, want int64
 	}{
-		"Quorate":           {"", writepath.TakesMarks, marked},
-		"Quorate by choice": {remoteapi.WriteV2MessageType, writepath.TakesMarks, marked},
-		"an older Quorate":  {"", "1", 5},
-		"another program":   {remoteapi.WriteV2MessageType, "", 5},
+		"Quorate":                       {"", writepath.Pinned, marked, marked},
+		"Quorate by choice":             {remoteapi.WriteV2MessageType, writepath.Pinned, marked, marked},
+		"a counter's start":             {"", writepath.Pinned, -5, 0},
+		"a counter's start by choice":   {remoteapi.WriteV2MessageType, writepath.Pinned, -5, -5},
+		"a pin":                         {"", writepath.Pinned, pinned, pinned},
+		"a start of an older release":   {"", writepath.Pinned, 5, pinned},
+		"Quorate without pins":          {"", writepath.Marked, marked, marked},
+		"a pin to Quorate without pins": {"", writepath.Marked, pinned, 5},
+		"Quorate without marks":         {"", "1", marked, 5},
+		"another program":               {remoteapi.WriteV2MessageType, "", marked, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var starts []int64
@@ -42,9 +48,9 @@ func TestOnlyAnEndpointThatKnowsMarksGetsThem(t *testing.T) {
 			})
 			r.endpoint.chosen = c.chosen
 			m := messageOf(write(1, 10))
-			m[0].Timeseries[0].Samples[0].Start = marked
+			m[0].Timeseries[0].Samples[0].Start = c.stored
 			for range 2 {
-				require.NoError(t, r.deliver(t.Context(), m, follow.Starts{Used: true, Deltas: true}))
+				require.NoError(t, r.deliver(t.Context(), m, follow.Starts{Used: true, Deltas: true, UnmarkedUntil: 11}))
 			}
 			require.Equal(t, []int64{c.want, c.want}, starts)
 		})

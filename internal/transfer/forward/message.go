@@ -41,21 +41,16 @@ type histogramSample struct {
 }
 
 // withStarts returns the number of samples that have a start timestamp.
-func (m message) withStarts() int {
-	return m.countStarts(func(start int64) bool { return start != 0 })
-}
-
-// countStarts returns the number of samples whose start timestamp passes a test.
-func (m message) countStarts(passes func(start int64) bool) (n int) {
+func (m message) withStarts() (n int) {
 	for i := range m {
 		for _, series := range m[i].Timeseries {
 			for _, s := range series.Samples {
-				if passes(s.Start) {
+				if s.Start != 0 {
 					n++
 				}
 			}
 			for k := range series.Histograms {
-				if passes(series.Histograms[k].Start) {
+				if series.Histograms[k].Start != 0 {
 					n++
 				}
 			}
@@ -182,10 +177,10 @@ func (m message) version2(starts startForm) body {
 			lset := prompb.TimeSeries{Labels: series.Labels}.ToLabels(&builder, nil)
 			r.Series(lset)
 			for _, s := range series.Samples {
-				r.Float(starts.of(s.Start, s.Timestamp), s.Timestamp, s.Value)
+				r.Float(starts(s.Start, s.Timestamp), s.Timestamp, s.Value)
 			}
 			for _, h := range series.Histograms {
-				r.Histogram(starts.of(h.Start, h.Timestamp), h.Histogram)
+				r.Histogram(starts(h.Start, h.Timestamp), h.Histogram)
 			}
 			for _, e := range series.Exemplars {
 				r.Exemplar(e.ToExemplar(&builder, nil).Labels, e.Timestamp, e.Value)

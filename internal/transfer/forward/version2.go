@@ -29,12 +29,10 @@ func (d *delivery) deliverVersion2(ctx context.Context, m message, starts follow
 
 // deliverSeries needs no search after a 400, because a receiver of 2.0 stores the valid samples.
 func (d *delivery) deliverSeries(ctx context.Context, m message, starts follow.Starts) error {
-	form, err := d.startFormFor(ctx, m, starts.Deltas)
+	b, err := d.bodyOf(ctx, m, starts)
 	if err != nil {
 		return err
 	}
-	b := m.version2(form)
-	b.starts = starts
 	a, err := d.insist(ctx, b, d.isFinalForVersion2)
 	if err != nil {
 		return err

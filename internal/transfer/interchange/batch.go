@@ -26,7 +26,9 @@ type batch struct {
 	counts  counts
 	extras  bool // it has exemplars or metadata
 	starts  bool // a sample has a start timestamp
-	marks   bool // one of them is marked as that of a delta
+	marks   bool // one of them is marked or pinned
+	// unmarkedUntil is the time (ms) before which the plain starts of the source are pinned, or 0.
+	unmarkedUntil int64
 	// labels are those of the current series. It is started in the request with its first row,
 	// and histogram is the kind of its samples there.
 	labels             labels.Labels
@@ -59,8 +61,8 @@ func (b *batch) prepare(histogram bool) {
 // add adds the iterator's current sample to the current series.
 func (b *batch) add(it chunkenc.Iterator, kind chunkenc.ValueType) error {
 	b.prepare(kind != chunkenc.ValFloat)
-	start := it.AtST()
-	b.starts, b.marks = b.starts || start != 0, b.marks || deltamark.IsMarked(start)
+	start := deltamark.PinBefore(b.unmarkedUntil, it.AtST(), it.AtT())
+	b.starts, b.marks = b.starts || start != 0, b.marks || deltamark.IsTagged(start)
 	switch kind {
 	case chunkenc.ValFloat:
 		t, v := it.At()

@@ -2,11 +2,11 @@ package interchange
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/internal/transfer/tsdbblock"
 )
 
@@ -15,7 +15,7 @@ var errDeltas = fmt.Errorf("%w: the tenant has deltas", errPermanent)
 
 // errMarks ends an import into a server that would take the marks of deltas for starts long ago. The import cannot
 // resolve them instead, since the predecessor of a delta may lie in a file that it reads later.
-var errMarks = fmt.Errorf("the source has marked deltas, which need a Quorate with format %d: upgrade the receiving cluster, or import from a running server", deltamark.Format)
+var errMarks = errors.New("the source has deltas, whose marks the server does not know: upgrade the receiving cluster, or import from a running server")
 
 // noteDeltas makes the remaining blocks have start timestamps. It records that before the first of them is written.
 func (x *exporter) noteDeltas() error {

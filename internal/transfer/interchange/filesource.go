@@ -22,7 +22,6 @@ type fileSource struct {
 	rows     *daysort.Day // nil if none is selected
 	span     blockmerge.Span
 	families map[string]metadata.Metadata
-	deltas   bool
 }
 
 // each passes a series with very many samples in several pieces, each with its own position.
@@ -72,7 +71,7 @@ func (*fileSource) attempt(ctx context.Context, read func(context.Context) error
 	return read(ctx)
 }
 
-func (s *fileSource) hasDeltas() bool { return s.deltas }
+func (*fileSource) hasDeltas() bool { return false } // its starts are marked or pinned
 
 func (*fileSource) isWhole() bool { return true }
 

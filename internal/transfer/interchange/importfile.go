@@ -90,7 +90,7 @@ func (i *importer) fileParts(ctx context.Context, path string) (parts []*part, e
 			p.span, p.untimed = blockmerge.Span{Min: at, Max: at}, true
 		}
 		p.span = p.span.Within(rows.selected)
-		from := &fileSource{rows: sorted[start], span: p.span, families: rows.families, deltas: report.Deltas}
+		from := &fileSource{rows: sorted[start], span: p.span, families: rows.families}
 		p.open = func(context.Context) (source, error) { return from, nil }
 		parts = append(parts, p)
 	}

@@ -31,9 +31,9 @@ type request struct {
 	ofFile bool
 	// extras means that the body has exemplars or metadata.
 	extras bool
-	// starts means that it has start timestamps, and deltas that its source has deltas.
+	// starts means that it has start timestamps, and deltas that any of them may be that of a delta.
 	starts, deltas bool
-	// marks means that some of its starts are marked.
+	// marks means that some of its starts are marked or pinned.
 	marks bool
 	// position is the position after the last series that is complete with this
 	// request.

@@ -61,7 +61,7 @@ type source interface {
 	eachBlock(ctx context.Context, do func(ownSeries, blockmerge.Span) error) error
 	// attempt calls read, and again after a temporary error.
 	attempt(ctx context.Context, read func(context.Context) error) error
-	// hasDeltas reports whether the series that each has passed are of a tenant that is known to have deltas.
+	// hasDeltas reports whether any start that each has passed may be that of a delta without a mark.
 	hasDeltas() bool
 	// isWhole reports that no damage has been skipped so far.
 	isWhole() bool

@@ -96,6 +96,7 @@ func streamSeries(ctx context.Context, e *Endpoint, client *http.Client, of sele
 	}
 	req.Header.Set("Content-Type", readContentType)
 	req.Header.Set(headerReadVersion, remoteReadNumber)
+	req.Header.Set(writepath.DeltasHeader, "1") // a copy must not give a meaning to starts that have none in its source
 	parameters := req.URL.Query()
 	if of.chunks != plainChunks {
 		parameters.Set("chunks", string(of.chunks))

@@ -35,7 +35,7 @@ type sender struct {
 	// stored means that the series come from files of Quorate.
 	stored bool
 	warned *sync.Once // of start timestamps
-	// takesMarks means that the server has said so; see writepath.TakesMarks.
+	// takesMarks means that the server has said so; see writepath.Pinned.
 	takesMarks *atomic.Bool
 }
 
@@ -77,7 +77,7 @@ type outcome struct {
 	otherScraper, conflicts int
 	// rewrites names the tenant's settings that change or drop series, as writepath.RewritesHeader does.
 	rewrites string
-	// takesMarks means that the answer has writepath.TakesMarks.
+	// takesMarks means that the answer has writepath.Pinned.
 	takesMarks  bool
 	destination destination
 }
@@ -115,7 +115,9 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 		req.Header.Set(quorate.ImportHeader, writepath.FileImport)
 	}
 	if r.starts && r.deltas {
-		req.Header.Set(writepath.DeltasHeader, "1")
+		req.Header.Set(writepath.DeltasHeader, writepath.Unpinned)
+	} else if r.marks {
+		req.Header.Set(writepath.DeltasHeader, writepath.Pinned)
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {
@@ -133,7 +135,7 @@ func (s *sender) attempt(ctx context.Context, r *request) (outcome, error) {
 	if tenant := resp.Header.Get(writepath.TenantHeader); tenant != s.endpoint.Tenant {
 		o.destination.Tenant = tenant
 	}
-	o.takesMarks = resp.Header.Get(writepath.DeltasHeader) == writepath.TakesMarks
+	o.takesMarks = resp.Header.Get(writepath.DeltasHeader) == writepath.Pinned
 	switch {
 	case r.marks && !o.takesMarks && written.samples() > 0: // another node than the one that was asked
 		return o, fmt.Errorf("%w: %w", errPermanent, errMarks)

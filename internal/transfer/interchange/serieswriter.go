@@ -15,7 +15,7 @@ type seriesWriter struct {
 	batch   *batch
 	tenant  string // empty for the endpoint's
 	ofFile  bool   // the source is a file of samples
-	deltas  bool   // the source has deltas
+	deltas  bool   // any start of the source may be that of a delta
 	samples int    // approximate number per batch
 	// position is the position after the last series that is complete in the batch or
 	// before.
@@ -95,7 +95,7 @@ func (w *seriesWriter) endSeries(ctx context.Context, position uint64) error {
 func (w *seriesWriter) flush(ctx context.Context) error {
 	b := w.batch
 	r := request{counts: b.counts, tenant: w.tenant, ofFile: w.ofFile, extras: b.extras, position: w.position, continues: w.within}
-	r.starts, r.marks, r.deltas = b.starts, b.marks, w.deltas || b.marks // a sealed file may lack its metadata
+	r.starts, r.marks, r.deltas = b.starts, b.marks, w.deltas
 	r.body, w.within = b.encode(), false
 	return w.out.post(ctx, r)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/datadir/salvage"
 	"github.com/quorate/quorate/internal/model/wire"
+	"github.com/quorate/quorate/internal/tenant/registry"
 	"github.com/quorate/quorate/internal/transfer/blockmerge"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/tsdbshard"
@@ -48,8 +49,8 @@ type StoredTenant struct {
 	Selected bool
 	To       string
 
-	served bool // it is in a replica that its node serves
-	deltas bool // the metadata say that it has some
+	served        bool  // it is in a replica that its node serves
+	unmarkedUntil int64 // see registry.UnmarkedUntil; 0 without metadata
 }
 
 // storedBlock is a source of Quorate's own, as an import has planned it.
@@ -222,7 +223,7 @@ func (i *importer) survey(ctx context.Context, source salvage.Source, inUse bool
 	for _, id := range c.Tenants {
 		t := p.tenant(id, known, c)
 		if other := p.home.OtherName(id, t.Name); other != "" && t.Doubt == "" && !inUse && known == p.home.Metadata {
-			t.Name, t.deltas, t.Doubt = "", false, fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
+			t.Name, t.unmarkedUntil, t.Doubt = "", 0, fmt.Sprintf("it was %q before the metadata went back in time, and is %s now", other, cmp.Or(t.Name, "unknown"))
 		}
 		if t.served = t.served || inUse; t.served && t.Doubt != "" {
 			return nil, false, fmt.Errorf("the number %d may mean two tenants in these files: %s. Import with --unused, or one replica at a time", id, t.Doubt)
@@ -243,7 +244,8 @@ func (p *storedPlan) tenant(id quorate.TenantID, known *clusterstate.Dump, c *sa
 	t := &StoredTenant{ID: id, MinTime: c.MinTime, MaxTime: c.MaxTime}
 	if known != nil && known.Tenant(id) != nil {
 		record := known.Tenant(id)
-		t.Name, t.Deleted, t.deltas = record.Name, record.Deleted != 0, record.HasDeltas
+		t.Name, t.Deleted = record.Name, record.Deleted != 0
+		t.unmarkedUntil = registry.UnmarkedUntil(record, known.IdentitiesFrom())
 	}
 	_ = c.Each(id, 0, func(s *tsdbshard.SalvagedSeries) error { // the example may be missing
 		t.Example = s.Labels.String()

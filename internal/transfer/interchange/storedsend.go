@@ -121,7 +121,7 @@ func (i *importer) sendStored(ctx context.Context, b *part) (err error) {
 		}
 		done := max(uint64(place)<<32, at)
 		families := c.Metadata(id)
-		w.tenant, w.deltas = t.To, t.deltas
+		w.tenant, w.batch.unmarkedUntil = t.To, t.unmarkedUntil
 		err := c.Each(id, uint32(done), func(s *tsdbshard.SalvagedSeries) error {
 			if err := i.sendSeries(ctx, w, b, id, s, families); err != nil {
 				return fmt.Errorf("series %s: %w", s.Labels, err)

@@ -90,7 +90,7 @@ func (r Rule) Intruders(have, incoming []Sample) (positions []int) {
 func areDeltas(samples []Sample) bool {
 	deltas := 0
 	for n, s := range samples {
-		if deltamark.IsMarked(s.Start) || n > 0 && s.Start != 0 && s.Start >= samples[n-1].T {
+		if deltamark.IsMarked(s.Start) || n > 0 && s.Start != 0 && deltamark.Unpin(s.Start) >= samples[n-1].T {
 			deltas++
 		}
 	}

@@ -1,6 +1,7 @@
 package seek
 
 import (
+	"github.com/quorate/quorate/internal/model/deltamark"
 	"github.com/quorate/quorate/tsdbshard/chunk"
 	"github.com/quorate/quorate/tsdbshard/kernel"
 	"github.com/quorate/quorate/tsdbshard/summary"
@@ -8,7 +9,7 @@ import (
 
 // readStarted is readChunk for a chunk whose start timestamps differ, or are those of deltas.
 func (r *Reader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
-	if err := r.decodeAll(c); err != nil {
+	if err := r.decodeAll(c, to.StartRule()); err != nil {
 		return err
 	}
 	for i := range pieces {
@@ -19,8 +20,8 @@ func (r *Reader) readStarted(c *chunk.Chunk, pieces []piece, to *kernel.Timeline
 	return nil
 }
 
-// decodeAll opens a chunk, and decodes its three columns.
-func (r *Reader) decodeAll(c *chunk.Chunk) (err error) {
+// decodeAll opens a chunk, and decodes its three columns. The starts are those that a rule uses.
+func (r *Reader) decodeAll(c *chunk.Chunk, rule deltamark.Rule) (err error) {
 	r.open, r.decoded = c, true
 	if r.values, err = r.decoder.AppendValues(r.values[:0], c); err != nil {
 		return err
@@ -28,8 +29,13 @@ func (r *Reader) decodeAll(c *chunk.Chunk) (err error) {
 	if r.times, err = c.AppendTimes(r.times[:0]); err != nil {
 		return err
 	}
-	r.starts, err = c.AppendStarts(r.starts[:0], r.times)
-	return err
+	if r.starts, err = c.AppendStarts(r.starts[:0], r.times); err != nil {
+		return err
+	}
+	for i, stored := range r.starts {
+		r.starts[i] = rule.Of(stored, r.times[i])
+	}
+	return nil
 }
 
 // ReadDeltas is read for a day of deltas without stale markers. It needs only the ends of each slice, and
@@ -50,7 +56,7 @@ func (r *Reader) ReadDeltas(chunks []chunk.Chunk, day *summary.Day, each []summa
 // addDeltas adds the pieces of one slice.
 func (r *Reader) addDeltas(chunks []chunk.Chunk, day *summary.Day, each []summary.Chunk, pieces []piece, to *kernel.Timeline) error {
 	var total kernel.Total
-	rows, starts, first, last := 0, day.Starts, day.FirstValue, day.LastValue
+	rows, starts, first, last := 0, to.StartsOf(day), day.FirstValue, day.LastValue
 	for i := range pieces {
 		p := &pieces[i]
 		rows += int(p.to - p.from)
@@ -64,7 +70,7 @@ func (r *Reader) addDeltas(chunks []chunk.Chunk, day *summary.Day, each []summar
 			continue
 		}
 		if c := &chunks[p.chunk]; c != r.open {
-			if err := r.decodeAll(c); err != nil {
+			if err := r.decodeAll(c, to.StartRule()); err != nil {
 				return err
 			}
 		}

@@ -107,7 +107,8 @@ func (p *piece) begin(in *kernel.Timeline) {
 func (r *Reader) ReadEnds(chunks []chunk.Chunk, day *summary.Day, in []kernel.Slice, to *kernel.Timeline) error {
 	pieces, err := r.piecesOf(chunks, in)
 	r.open = nil
-	to.SetStarts(day.Starts.First, day.Starts.First)
+	start := to.StartsOf(day).First
+	to.SetStarts(start, start)
 	for i := 0; i < len(pieces) && err == nil; i++ {
 		from, rows := &pieces[i], pieces[i].to-pieces[i].from
 		for ; i+1 < len(pieces) && !pieces[i+1].cut; i++ {
@@ -159,10 +160,11 @@ func (r *Reader) value(c *chunk.Chunk, row int32) (_ float64, err error) {
 // readChunk adds the pieces of one chunk.
 func (r *Reader) readChunk(c *chunk.Chunk, pieces []piece, to *kernel.Timeline) error {
 	if r.starts = r.starts[:0]; to.NeedsStarts() {
-		start, ok := c.OneStart()
-		if !ok || deltamark.IsMarked(start) {
+		stored, ok := c.OneStart()
+		if !ok || deltamark.IsMarked(stored) || to.StartRule().Divides(c.MinTime, c.MaxTime) {
 			return r.readStarted(c, pieces, to)
 		}
+		start := to.StartRule().Of(stored, c.MinTime)
 		r.starts = append(r.starts, start)
 		to.SetStarts(start, start)
 	}
