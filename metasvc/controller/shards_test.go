@@ -81,6 +81,17 @@ func TestProtocol13ANodeThatIsShortOfMemoryGetsNoMoreShardsByACut(t *testing.T) 
 	require.Equal(t, 1, s.takeCost().cuts)
 }
 
+func TestProtocol13OnlyALightBucketIsCutLateInTheEvening(t *testing.T) {
+	for series, cuts := range map[int64]int{1e5: 1, 1.9e6: 0} {
+		s := lightCluster(t, "abc")
+		s.series = series
+		s.run(s.now.Truncate(metatest.Day).Add(47*time.Hour).Sub(s.now), 30*time.Minute)
+		s.add("a")
+		s.run(15*time.Minute, time.Minute)
+		require.Equal(t, cuts, s.takeCost().cuts, "with %d series", series)
+	}
+}
+
 func TestADayThatBecomesHeavyOnlyInTheEveningIsNeverCut(t *testing.T) {
 	s := lightCluster(t, "abc")
 	s.bytesPerDay = 9 * gib

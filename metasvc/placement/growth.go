@@ -19,9 +19,9 @@ const (
 	lagAfter = 3 * time.Minute
 	// minCutInterval is the shortest time from the start of a bucket that a cut has made to the next cut.
 	minCutInterval = time.Hour
-	// minRest is the time that a cut must leave for the next bucket, or else a quarter of the span. A large
-	// bucket needs it for its seal, which must be over before a third bucket gets series.
-	minRest = 2 * time.Hour
+	// heavyRest is the time that the cut of a heavy bucket must leave for the next one. Its seal needs that
+	// time, and must be over before a third bucket gets series. A lighter bucket needs its part of it.
+	heavyRest = 2 * time.Hour
 	// replaceMargin is the time for a bucket to be closed, and for its new sets to form twice.
 	replaceMargin = 2 * time.Minute
 	// maxReplaceVersion ends the attempts to replace a bucket, each of which raises the bounds version
@@ -42,7 +42,8 @@ func (c *Cluster) Cuts() (cuts []*clusterstate.BucketRecord) {
 }
 
 func (c *Cluster) mayCut(p *clusterstate.Policy, b *clusterstate.BucketRecord) bool {
-	rest := max(min(minRest, p.Span/4), minTimeLeft)
+	rest := time.Duration(min(c.weight(p), 1) * float64(heavyRest))
+	rest = max(min(rest, p.Span/4), minTimeLeft)
 	if b.Cut || b.Range.End-p.CutTime(c.in.Now.UnixMilli()) < rest.Milliseconds() {
 		return false
 	}
