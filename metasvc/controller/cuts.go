@@ -54,9 +54,13 @@ func (v view) checkCut(c clusterstate.CutBucket) *clusterstate.Refusal {
 	if c.Soon && end <= at {
 		return nil // it changes nothing
 	}
+	rest := min(minRest, policy.Span/4).Milliseconds()
+	if !c.Soon && at-now+rest >= policy.Span.Milliseconds() {
+		return nil // the future bound always reaches into a later bucket, so waiting would not help
+	}
 	next := v.state.BucketAt(c.Policy, end)
 	warm := next != nil && end-now <= maxWarmTime.Milliseconds() && len(setsWithSeries(v.state, next)) > 0
-	if current.Cut || warm || end-at < min(minRest, policy.Span/4).Milliseconds() {
+	if current.Cut || warm || end-at < rest {
 		return clusterstate.Refuse(clusterstate.ReasonBusy, "the current bucket of policy %q ends by itself at %s, and is not cut so close to its end: repeat the request after that",
 			policy.Name, quorate.FormatTime(end))
 	}
