@@ -357,4 +357,9 @@ func TestASealFollowsAnUpgradeThatKeepsItsBytes(t *testing.T) {
 			t.Errorf("a seal that began in format %d writes format %d, want %d", begun, got, want)
 		}
 	}
+	for begun, want := range map[quorate.Format]quorate.Format{12: 19, 19: 19, 20: 20} {
+		if got := fileFormat(&clusterstate.ReplicaSet{SealFormat: begun}, 20); got != want {
+			t.Errorf("under format 20, a seal that began in format %d writes format %d, want %d", begun, got, want)
+		}
+	}
 }
