@@ -3,14 +3,12 @@ package remote
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/base/waiting"
 	"github.com/quorate/quorate/internal/model/ledger"
 	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/write/haclaim"
@@ -31,7 +29,7 @@ type deduplication struct {
 }
 
 var errNoRoomToCompare = quorate.Errorf(quorate.Unavailable,
-	"a node has no memory to keep the samples of an HA standby until the other server's arrive; raise memory_bytes")
+	"a node has no memory to keep the samples of an HA standby until the other server's are stored; if that lasts, raise memory_bytes")
 
 // claimedRow is a float or a histogram of a withheld series.
 type claimedRow struct {
@@ -39,40 +37,25 @@ type claimedRow struct {
 	// group numbers the pairs of a stored series and a server. withheld is a position in claims.withheld.
 	group, withheld int32
 	at              uint32
-	histogram, done bool
+	histogram       bool
 }
-
-// waitForWrite is the pause before samples are judged again that wait for another server's write.
-const waitForWrite = 100 * time.Millisecond
 
 // deduplicate stores the withheld series, except the samples that are copies of another server's.
 func (h *Handler) deduplicate(ctx context.Context, tenant quorate.TenantID, q *request) (wire.WriteResult, error) {
 	if err := h.ownLabels.find(tenant, q); err != nil {
 		return wire.WriteResult{}, err
 	}
-	d := deduplication{request: q, handler: h, asked: haclaim.Request{Tenant: tenant, Options: q.options.Pairs, Import: q.imported, ID: rand.Uint64()}}
+	d := deduplication{request: q, handler: h, asked: haclaim.Request{Tenant: tenant, Options: q.options.Pairs, Import: q.imported}}
 	d.gather()
 	defer d.countDropped()
-	var rejection error
-	for ; ; d.asked.Round++ {
-		if err := h.config.Deduplicator.Decide(ctx, &d.asked); err != nil {
-			return d.result, err
-		}
-		if err := d.storeRescued(ctx); err != nil && kindOf(err) != quorate.Invalid {
-			return d.result, err
-		}
-		err := d.storeDecided(ctx)
-		if err != nil && kindOf(err) != quorate.Invalid {
-			return d.result, err
-		}
-		rejection = cmp.Or(rejection, err)
-		if !slices.ContainsFunc(d.claims.claimed, func(r claimedRow) bool { return !r.done }) {
-			return d.result, cmp.Or(d.deferred, rejection)
-		}
-		if d.asked.Round > 0 && waiting.For(ctx, waitForWrite) != nil {
-			return d.result, quorate.Errorf(quorate.Unavailable, "another server's samples of the same HA series and time are being stored")
-		}
+	if err := h.config.Deduplicator.Decide(ctx, &d.asked); err != nil {
+		return d.result, err
 	}
+	if err := d.storeRescued(ctx); err != nil && kindOf(err) != quorate.Invalid {
+		return d.result, err
+	}
+	err := d.storeDecided(ctx)
+	return d.result, stronger(err, d.deferred)
 }
 
 // gather makes one haclaim.Series of all that a server has sent of a series. Prometheus sends each sample as a series of its own.
@@ -88,7 +71,7 @@ func (d *deduplication) gather() {
 		if !known {
 			group = int32(len(c.series))
 			c.groups[key] = group
-			c.series = append(c.series, haclaim.Series{Position: int(w.series), Hash: w.hash, Cluster: d.electionOf(w.cluster), Replica: w.replica, Up: w.up})
+			c.series = append(c.series, d.claimOf(w))
 		}
 		w.claim = group
 		from, to := d.RowsOf(int(w.series))
@@ -104,6 +87,14 @@ func (d *deduplication) gather() {
 	}
 	d.deal()
 	d.asked.Series, d.asked.LabelsOf = c.series, d.releasedLabels
+}
+
+func (d *deduplication) claimOf(w *withheld) haclaim.Series {
+	s := haclaim.Series{Position: int(w.series), Hash: w.hash, Cluster: d.ofToken(w.cluster), Replica: w.replica, Up: w.up}
+	if !d.options.Pairs.NeedsCluster {
+		s.Replica = d.ofToken(w.replica)
+	}
+	return s
 }
 
 func byGroupAndTime(a, b claimedRow) int {
@@ -132,7 +123,8 @@ func (d *deduplication) deal() {
 func (d *deduplication) sampleOf(r claimedRow) haclaim.Sample {
 	if r.histogram {
 		h := &d.Histograms[r.at]
-		return haclaim.Sample{Time: r.time, Start: h.StartTimestamp, Histogram: h.Encoded, Stale: isStaleHistogram(h.Encoded)}
+		count, sum := wire.HistogramTotals(h.Encoded)
+		return haclaim.Sample{Time: r.time, Start: h.StartTimestamp, Value: count, Histogram: h.Encoded, Stale: value.IsStaleNaN(sum)}
 	}
 	x := haclaim.Sample{Time: r.time, Value: d.Values[r.at], Stale: value.IsStaleNaN(d.Values[r.at])}
 	if len(d.StartTimestamps) > 0 {
@@ -141,26 +133,12 @@ func (d *deduplication) sampleOf(r claimedRow) haclaim.Sample {
 	return x
 }
 
-// isStaleHistogram reports whether a histogram that the parser has encoded is a staleness marker.
-func isStaleHistogram(encoded []byte) bool {
-	const maxMarkerBytes = 48 // a marker has no buckets
-	if len(encoded) > maxMarkerBytes {
-		return false
-	}
-	h, fh, _ := wire.DecodeHistogram(encoded)
-	return h != nil && value.IsStaleNaN(h.Sum) || fh != nil && value.IsStaleNaN(fh.Sum)
-}
-
-// storeDecided carries out the fates that the last round has set.
+// storeDecided carries out the fates of the samples.
 func (d *deduplication) storeDecided(ctx context.Context) error {
 	floats, histograms := slices.Repeat([]bool{true}, len(d.Timestamps)), slices.Repeat([]bool{true}, len(d.Histograms))
 	storing := make([]bool, len(d.asked.Series))
 	for i := range d.claims.claimed {
 		r := &d.claims.claimed[i]
-		if r.done || d.claims.samples[i].Fate == haclaim.Undecided {
-			continue
-		}
-		r.done = true
 		if d.claims.samples[i].Fate != haclaim.Store {
 			d.leaveOut(r, d.claims.samples[i].Fate)
 			continue
@@ -178,22 +156,53 @@ func (d *deduplication) storeDecided(ctx context.Context) error {
 	}
 	out := d.Without(floats, histograms, exemplars)
 	out.Labels, out.Withholder, out.Metadata = labelsFunc(d.releasedLabels), nil, nil
+	out.Guard = 0 // the judge has chosen their writer
 	for i := range d.claims.withheld {
 		w := &d.claims.withheld[i]
 		out.Series[w.series].Key = d.keyOf(w)
 	}
+	var refused []int
+	out.Refused = func(series int) {
+		refused = append(refused, series)
+		if d.Refused != nil {
+			d.Refused(series)
+		}
+	}
+	limited := d.limitedSamples()
 	result, err := d.handler.appendPart(ctx, d.asked.Tenant, d.request, out)
 	d.result.Add(result)
-	if result.Floats+result.Histograms > 0 {
-		d.handler.config.Deduplicator.Stored(&d.asked)
+	if d.limitedSamples() > limited {
+		d.markRejected(refused)
+	}
+	if err == nil || kindOf(err) == quorate.Invalid {
+		d.handler.config.Deduplicator.Stored(ctx, &d.asked)
 	}
 	return err
 }
 
-// dropExemplars marks the exemplars that this round does not store. The first round stores all but a standby's.
+// limitedSamples counts the samples of the request whose series were over a limit.
+func (d *deduplication) limitedSamples() (n int) {
+	for _, reason := range []ledger.Reason{ledger.SeriesPerTenant, ledger.SeriesPerMetric, ledger.SeriesPerLabelSet, ledger.NoMemory} {
+		n += d.tally.Of(reason).Samples
+	}
+	return n
+}
+
+// markRejected marks the series at some positions, so that nothing is remembered of them.
+func (d *deduplication) markRejected(positions []int) {
+	const limitLasts = 5 * time.Minute
+	for _, i := range positions {
+		if w := d.claims.at(i); w != nil {
+			d.asked.Series[w.claim].Rejected = true
+			w.limitedUntil.Store(d.claims.now + limitLasts.Milliseconds())
+		}
+	}
+}
+
+// dropExemplars marks the exemplars of standbys.
 func (d *deduplication) dropExemplars(storing []bool) []bool {
 	marks := slices.Repeat([]bool{true}, len(d.Exemplars))
-	if d.asked.Round > 0 || len(marks) == 0 {
+	if len(marks) == 0 {
 		return marks
 	}
 	for i := range d.claims.withheld {
@@ -210,7 +219,7 @@ func (d *deduplication) dropExemplars(storing []bool) []bool {
 
 // leaveOut counts a sample that is dropped or deferred.
 func (d *deduplication) leaveOut(r *claimedRow, fate haclaim.Fate) {
-	if fate == haclaim.Defer {
+	if fate != haclaim.Drop {
 		d.deferred = errNoRoomToCompare
 		return
 	}
@@ -246,15 +255,7 @@ func (d *deduplication) storeRescued(ctx context.Context) error {
 		if len(claim.Rescued) == 0 {
 			continue
 		}
-		for _, x := range claim.Rescued {
-			if x.Histogram != nil {
-				out.Histograms = append(out.Histograms, wire.RequestHistogram{Timestamp: x.Time, StartTimestamp: x.Start, Encoded: x.Histogram})
-				continue
-			}
-			out.Timestamps, out.Values = append(out.Timestamps, x.Time), append(out.Values, x.Value)
-			out.StartTimestamps = append(out.StartTimestamps, x.Start)
-		}
-		out.Series = append(out.Series, wire.RequestSeries{Key: d.keyOf(w), FloatEnd: uint32(len(out.Timestamps)), HistogramEnd: uint32(len(out.Histograms))})
+		haclaim.AddSeries(&out, d.keyOf(w), claim.Rescued)
 		stored, claim.Rescued = append(stored, int(w.series)), nil
 	}
 	if len(stored) == 0 {

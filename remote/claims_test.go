@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -14,7 +15,6 @@ import (
 	"github.com/quorate/quorate/internal/model/ledger"
 	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/model/writepath"
-	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
@@ -22,16 +22,16 @@ import (
 type fakeJudge struct {
 	change func(*haclaim.Request)
 	err    error
-	// off means that the default is not in effect yet.
-	off bool
+	// format is 0 for the newest.
+	format quorate.Format
 	// asked has the server of each series of each call, and stored counts the calls of Stored.
 	asked  []string
 	stored int
 }
 
-func (j *fakeJudge) Deduplicates(options limits.Pairs) bool { return options.Enabled && !j.off }
+func (j *fakeJudge) Format() quorate.Format { return cmp.Or(j.format, quorate.NewestFormat) }
 
-func (j *fakeJudge) Stored(*haclaim.Request) { j.stored++ }
+func (j *fakeJudge) Stored(context.Context, *haclaim.Request) { j.stored++ }
 
 func (j *fakeJudge) Decide(_ context.Context, r *haclaim.Request) error {
 	for i := range r.Series {
@@ -65,8 +65,29 @@ func storedUp(at int64) row {
 	return row{kind: "float", labels: canonical("__name__", "up", "cluster", "eu"), t: at}
 }
 
-func TestOnlySeriesWithBothHALabelsAreJudged(t *testing.T) {
-	j := new(fakeJudge)
+func TestProtocol28APairIsRecognisedByItsReplicaLabel(t *testing.T) {
+	const operator, pod = "prometheus", "prometheus_replica"
+	for asked, tc := range map[string]struct{ sent, stored []string }{
+		"default/a":         {[]string{"__replica__", "a"}, nil},
+		"eu/a":              {[]string{"cluster", "eu", pod, "a"}, []string{"cluster", "eu"}},
+		"ns/k8s/k8s-0":      {[]string{operator, "ns/k8s", pod, "k8s-0"}, []string{operator, "ns/k8s"}},
+		"default/a/k8s-0":   {[]string{"__replica__", "a", pod, "k8s-0"}, nil},
+		"default/a-shard-1": {[]string{pod, "a-shard-1"}, nil},
+		"k8s-shard-12/k8s-shard-12-0": {
+			[]string{operator, "k8s", pod, "k8s-shard-12-0", "zone", "z"}, []string{operator, "k8s", "prometheus_shard", "12", "zone", "z"},
+		},
+	} {
+		j := &fakeJudge{change: func(r *haclaim.Request) { r.Series[0].Samples[0].Fate = haclaim.Store }}
+		h, a := judgedBy(t, j)
+		w := post(h, typeV1, pack(t, v1Request(v1Series(sampleAt(1), append([]string{"__name__", "m"}, tc.sent...)...))))
+		require.Equal(t, http.StatusNoContent, w.Code, w.Body)
+		require.Equal(t, []string{asked}, j.asked)
+		require.Equal(t, canonical(append([]string{"__name__", "m"}, tc.stored...)...), a.rows[0].labels)
+	}
+}
+
+func TestBeforeFormat20OnlySeriesWithBothHALabelsAreJudged(t *testing.T) {
+	j := &fakeJudge{format: haclaim.TargetFormat - 1}
 	h, a := judgedBy(t, j)
 	w := post(h, typeV1, pack(t, v1Request(
 		ofServer("a", 20), ofServer("b", 15), ofServer("a", 10),
@@ -104,16 +125,6 @@ func TestRescuedSamplesAreStoredFirst(t *testing.T) {
 	require.Equal(t, []row{storedUp(5), storedUp(10)}, a.rows)
 }
 
-func TestUndecidedSamplesAreJudgedAgain(t *testing.T) {
-	h, a := judgedBy(t, &fakeJudge{change: func(r *haclaim.Request) {
-		if r.Round == 0 {
-			r.Series[0].Samples[0].Fate = haclaim.Undecided
-		}
-	}})
-	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(ofServer("a", 10), ofServer("a", 20)))).Code)
-	require.Equal(t, []row{storedUp(20), storedUp(10)}, a.rows)
-}
-
 func TestSamplesThatCannotBeJudgedStayWithTheirSender(t *testing.T) {
 	for name, j := range map[string]*fakeJudge{
 		"no leader": {err: quorate.Errorf(quorate.Unavailable, "no leader")},
@@ -140,10 +151,10 @@ func TestAReplicaLabelKeepsToTheLimitOfValues(t *testing.T) {
 
 // A route from before would let the series pass without a judgement.
 func TestAKnownSeriesIsJudgedOnceDeduplicationBegins(t *testing.T) {
-	config, j, a := withOptions(t), &fakeJudge{off: true}, &routingAppender{routes: map[wire.SeriesKey][]byte{}}
+	config, j, a := withOptions(t), &fakeJudge{}, &routingAppender{routes: map[wire.SeriesKey][]byte{}}
 	config.Deduplicator = j
 	h, body := newTestHandler(t, config, a), pack(t, v1Request(ofServer("a", 10)))
-	for _, j.off = range []bool{true, true, false, false} {
+	for _, j.format = range []quorate.Format{17, 17, 19, 20} {
 		require.Equal(t, http.StatusNoContent, post(h, typeV1, body).Code)
 	}
 	kept, removed := canonical("__name__", "up", "__replica__", "a", "cluster", "eu"), canonical("__name__", "up", "cluster", "eu")
@@ -168,6 +179,14 @@ func TestTheResultsOfRulesAreNoPair(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, j.asked)
 	require.Equal(t, []row{{kind: "float", labels: canonical("__name__", "up", "__replica__", "b", "cluster", "eu"), t: 10}}, a.rows)
+}
+
+func TestAnotherReplicaLabelNeedsAClusterLabel(t *testing.T) {
+	j := new(fakeJudge)
+	h, a := judgedBy(t, j, "ha_replica_label", "replica")
+	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(v1Series(sampleAt(10), "__name__", "lag", "replica", "east")))).Code)
+	require.Empty(t, j.asked)
+	require.Equal(t, canonical("__name__", "lag", "replica", "east"), a.rows[0].labels)
 }
 
 func TestASeriesKeepsAReplicaLabelOfItsOwn(t *testing.T) {

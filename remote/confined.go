@@ -82,11 +82,11 @@ func (q *request) dropOrphanedMetadata() {
 	q.metadata.items = slices.DeleteFunc(q.metadata.items, func(item metadataItem) bool { return !families[string(item.family)] })
 }
 
-// electionOf returns the name of the election for a value of the HA cluster label. Tokens with different
-// selectors have separate elections. Otherwise one team's server would be preferred for another team's series.
-func (q *request) electionOf(cluster string) string {
+// ofToken returns the name under which the HA tracker knows a pair or a server. Tokens with different selectors
+// share neither. Otherwise one team could choose the server of another team's series.
+func (q *request) ofToken(name string) string {
 	if q.confinement == nil {
-		return cluster
+		return name
 	}
-	return fmt.Sprintf("%s@%016x", cluster, q.confinement.ID)
+	return fmt.Sprintf("%s@%016x", name, q.confinement.ID)
 }

@@ -56,7 +56,7 @@ func (q *request) canonicalLabels(dst []byte, m span) ([]byte, error) {
 	return q.labelsAndServer(dst, m, new(haLabels))
 }
 
-// labelsAndServer is canonicalLabels, and sets from if the series has both HA labels.
+// labelsAndServer is canonicalLabels, and sets from if the series has a replica label.
 func (q *request) labelsAndServer(dst []byte, m span, from *haLabels) ([]byte, error) {
 	if q.source != nil {
 		return q.canonicalSourceLabels(dst, m, from)
@@ -89,17 +89,6 @@ func (q *request) appendCanonical(dst []byte, pairs []labelPair, m span, from *h
 		}
 	}
 	return dst, nil
-}
-
-// findServer reports whether a series has both HA labels, and then sets from.
-func (q *request) findServer(pairs []labelPair, from *haLabels) bool {
-	cluster, replica, ok := q.serverOf(pairs)
-	if !ok {
-		return false
-	}
-	*from = q.claims.copyLabels(cluster, replica)
-	from.up = string(labelValue(pairs, metricName)) == "up"
-	return true
 }
 
 // appendUsualLabels checks and encodes labels in one pass, if they are valid, sorted, not empty, and

@@ -3,7 +3,9 @@ package remote
 import (
 	"context"
 
+	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
 // optionsOf returns the limits and options of a tenant, or nil if tenants have none, and its
@@ -13,14 +15,29 @@ func (h *Handler) optionsOf(ctx context.Context, tenant string) (name string, op
 		return tenant, nil, nil
 	}
 	name, options, err = h.config.TenantLimits(ctx, tenant)
-	if judge := h.config.Deduplicator; judge != nil && options != nil && !judge.Deduplicates(options.Pairs) {
-		options = withoutPairs(options)
+	if judge := h.config.Deduplicator; judge != nil && options != nil {
+		options = inFormat(options, judge.Format())
 	}
 	return name, options, err
 }
 
+// inFormat returns a tenant's options as they are in effect. Series lose their replica label on all nodes at once.
+func inFormat(options *limits.Limits, format quorate.Format) *limits.Limits {
+	const pairsByDefault quorate.Format = 18
+	switch {
+	case format >= haclaim.TargetFormat:
+		return options
+	case format < pairsByDefault && !options.Pairs.Chosen:
+		return withoutPairs(options)
+	}
+	changed := *options
+	changed.Pairs.NeedsCluster = true
+	changed.LabelRules ^= 1 << 63 // so series get other keys, and no route outlives the format
+	return &changed
+}
+
 // withoutPairs returns a tenant's options with HA deduplication turned off. Their series get other keys, since
-// one with both HA labels must have no route under its own.
+// one with a replica label must have no route under its own.
 func withoutPairs(options *limits.Limits) *limits.Limits {
 	if options == nil || !options.Pairs.Enabled {
 		return options

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/model/wire"
+	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
 // Prometheus does not overwrite a series' own label with an external one. So with a replica label such as
@@ -150,7 +151,7 @@ func (q *request) keepReplicaLabel(w *withheld, sender string) {
 	m := q.messages[w.series]
 	m.keepsReplica, m.unchanged = true, false
 	if labels, err := q.canonicalLabels(nil, m); err == nil && !q.isForeign(m) {
-		w.labels, w.hash, w.ownLabel = labels, wire.ShardHash(q.claims.tenant, labels), true
+		w.labels, w.hash, w.ownLabel = labels, haclaim.Hash(q.claims.tenant, labels, &q.options.Pairs), true
 		w.server = newServer(haLabels{cluster: w.cluster, replica: sender, up: w.up}, 0)
 	}
 }

@@ -42,28 +42,6 @@ func (q *request) changeLabels(pairs []labelPair, m span) (_ []labelPair, keep b
 	return slices.DeleteFunc(pairs, func(p labelPair) bool { return slices.Contains(q.options.DropLabels, string(p.name)) }), keep
 }
 
-// serverOf returns the values of the two labels that identify the server of an HA pair, if the series has both.
-// A replica label that is too long stays in the series, which is then rejected.
-func (q *request) serverOf(pairs []labelPair) (cluster, replica []byte, ok bool) {
-	options := &q.options.Pairs
-	if !options.Enabled {
-		return nil, nil, false
-	}
-	if replica = labelValue(pairs, options.ReplicaLabel); len(replica) == 0 || len(replica) > q.limits.MaxValueBytes {
-		return nil, nil, false
-	}
-	cluster = labelValue(pairs, options.ClusterLabel)
-	return cluster, replica, len(cluster) > 0
-}
-
-// withoutReplica removes the label in which the servers of an HA pair differ.
-func (q *request) withoutReplica(pairs []labelPair) []labelPair {
-	if _, _, ok := q.serverOf(pairs); !ok {
-		return pairs
-	}
-	return slices.DeleteFunc(pairs, func(p labelPair) bool { return string(p.name) == q.options.Pairs.ReplicaLabel })
-}
-
 // relabel applies the tenant's metric_relabel_configs, and overwrites pairs with the result. unchanged
 // means that it has the same labels in the same order.
 func (q *request) relabel(pairs []labelPair) (_ []labelPair, keep, unchanged bool) {

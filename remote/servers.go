@@ -2,25 +2,28 @@ package remote
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/quorate/quorate"
 )
 
-// haLabels has the values of a series' HA labels. up means that its metric is up.
+// haLabels names the pair and the server of a series. up means that its metric is up.
 type haLabels struct {
 	cluster, replica string
 	up               bool
 }
 
-// server stands for the HA labels of many series. It never changes.
+// server stands for the HA labels of many series.
 type server struct {
 	haLabels
 
 	// number identifies it among the servers of this process. replicaHash is a hash of its replica label.
 	number      uint32
 	replicaHash uint64
+	// limitedUntil is the time (ms) until which its new series are likely to be rejected.
+	limitedUntil atomic.Int64
 }
 
 func newServer(labels haLabels, number uint32) *server {

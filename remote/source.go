@@ -167,8 +167,7 @@ func (q *request) mayChange(encoded []byte) bool {
 	if q.options == nil {
 		return false
 	}
-	_, hasReplica := findLabel(encoded, q.options.Pairs.ReplicaLabel)
-	return hasReplica || q.options.LabelRules != 0
+	return q.options.LabelRules != 0 || q.hasReplicaLabel(encoded)
 }
 
 // findLabel returns the value of a name in labels that wire.AppendLabel has encoded.

@@ -95,6 +95,7 @@ func (h *Handler) append(ctx context.Context, name string, q *request) (wire.Wri
 	h.watchMerges(tenant, q)
 	if h.config.Deduplicator != nil && q.options != nil && q.options.Pairs.Enabled {
 		q.claims.servers, q.claims.tenant, q.Withholder = h.servers, tenant, q
+		q.claims.now = h.config.Now().UnixMilli()
 	}
 	q.Guard = q.guard()
 	result, err := h.appendPart(ctx, tenant, q, &q.WriteRequest)

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
-// A series with both HA labels is withheld when the Appender asks for its labels, and stored in a second step under
-// another key. So the series without these labels cost nothing more. The Appender remembers a withheld series by its
+// A series with a replica label is withheld when the Appender asks for its labels, and stored in a second step under
+// another key. So the series without that label cost nothing more. The Appender remembers a withheld series by its
 // own key, and its labels are then parsed only if they are needed.
 
 // claims has the withheld series of the current part.
@@ -19,6 +19,8 @@ type claims struct {
 	servers *servers
 	tenant  quorate.TenantID
 	any     bool
+	// now is the clock in ms.
+	now int64
 
 	mu       sync.Mutex // guards what follows while the Appender runs
 	withheld []withheld
@@ -43,7 +45,7 @@ type claims struct {
 type withheld struct {
 	*server
 
-	// labels are the canonical ones under which it is stored, or nil until they are needed. hash is their wire.ShardHash.
+	// labels are the canonical ones under which it is stored, or nil until they are needed. hash is their haclaim.Hash.
 	labels []byte
 	hash   uint64
 	// series is its position in the part, and claim that of its last haclaim.Series.
@@ -90,7 +92,7 @@ func (q *request) withholdParsed(i int, from haLabels, labels []byte) error {
 	if c.last == nil || c.last.haLabels != from {
 		c.last = c.servers.named(c.tenant, from)
 	}
-	w := q.addWithheld(i, wire.ShardHash(c.tenant, labels))
+	w := q.addWithheld(i, haclaim.Hash(c.tenant, labels, &q.options.Pairs))
 	if w == nil || !q.keepLabels(w, labels) {
 		return errNoBudget
 	}
@@ -108,10 +110,10 @@ func (q *request) Withhold(i int, known wire.WithheldSeries) bool {
 	return c.last != nil && q.addWithheld(i, known.Hash) != nil
 }
 
-// Withheld implements wire.Withholder.
+// Withheld implements wire.Withholder. While a limit rejects a server's series, its new ones get no route.
 func (q *request) Withheld(i int) (_ wire.WithheldSeries, ok bool) {
 	w := q.claims.at(i)
-	if w == nil {
+	if w == nil || q.claims.now < w.limitedUntil.Load() {
 		return wire.WithheldSeries{}, false
 	}
 	return wire.WithheldSeries{Hash: w.hash, Server: w.number}, true

@@ -51,7 +51,7 @@ func TestRememberedSeriesAreJudgedAndStoredAlike(t *testing.T) {
 			labels, err := r.LabelsOf(s.Position)
 			require.NoError(t, err)
 			require.Equal(t, canonical("__name__", "up", "cluster", "eu"), string(labels))
-			require.Equal(t, wire.ShardHash(r.Tenant, labels), s.Hash)
+			require.Equal(t, haclaim.Hash(r.Tenant, labels, &r.Options), s.Hash)
 			require.True(t, s.Up)
 		}
 	}}

@@ -230,13 +230,13 @@ func (n *Node) openParts(ctx, background context.Context, newNode bool) (err err
 	}
 	n.data = n.newDataPath(pool) //nolint:contextcheck // its background work ends with Close
 	n.pairs, err = hatracker.New(hatracker.Config{
-		Metadata: router.ClientMeta{Client: n.meta.Client}, Router: n.data.router, Replicas: n.open, Querier: n.data.Reader.Querier,
+		Metadata: router.ClientMeta{Client: n.meta.Client}, Router: n.data.router, Replicas: n.open, Querier: n.data.Reader.Querier, Append: n.data.Writer.Append,
 		MaxBytes: memoryPlan(&n.settings).Series / 3 * 2, Now: n.options.Now, Logger: n.logger, Registerer: n.options.Registry,
 	})
 	if err != nil {
 		return err
 	}
-	n.series.Serve(func() int64 { return n.data.Writer.RouteCacheBytes() + n.pairs.Bytes() })
+	n.series.Serve(func() int64 { return n.data.Writer.RouteCacheBytes() + n.pairs.Bytes() }, n.pairs.BytesByTenant)
 	n.trackStorage()
 	n.vitals = vitals.New(n.options.Now, processors, func() float64 { return space.Used(n.settings.DataDir) }, func() float64 { return n.operation.ShortSets() })
 	n.costs = &usage.Collector{

@@ -21,8 +21,7 @@ type Election struct {
 	Turns []Turn
 	// Round is the number of the last turn, from 1.
 	Round uint64
-	// Pending is true until every node knows of the last turn, or of the removal. Until
-	// then, a node before format 18 stores no sample from the start of that turn on (PROTOCOL 8).
+	// Pending is true until every node knows of the last turn, or of the removal (PROTOCOL 8).
 	Pending bool
 	// Announced is the index of the entry that made the record pending.
 	Announced uint64

@@ -12,7 +12,7 @@ const demandFor = 3 * time.Second
 
 // Answer answers a heartbeat that was recorded.
 func (h *Heartbeats) Answer(beat Heartbeat) HeartbeatAnswer {
-	answer := HeartbeatAnswer{Pairs: h.Pairs(beat.WantedPairs), Nodes: 1}
+	answer := HeartbeatAnswer{Nodes: 1}
 	others := make(map[string]quorate.Demand, len(beat.Demands))
 	for _, d := range beat.Demands {
 		others[d.Tenant] = quorate.Demand{Tenant: d.Tenant}

@@ -22,7 +22,6 @@ func testHeartbeat() Heartbeat {
 		Node: metatest.Node("n2", 1), Clock: time.UnixMilli(12345), MapVersion: 7, Free: 1 << 40, Space: SpaceFull, Formats: quorate.FormatRange{Oldest: 1, Newest: 3},
 		Sets:    []SetBeat{{Set: 1, Replica: 2, Leads: true, Applied: 10, LastWrite: 9, Intact: true}, {Set: 3, Replica: 4, Broken: true, Why: "disk on fire"}, {Set: 5, Replica: 6, Without: []quorate.TenantID{7, 8}}},
 		Pairs:   []PairBeat{{Election: 1, Round: 2, Age: 3 * time.Second, Newest: 12000}, {Election: 1, Round: 3, Newest: -5}},
-		Watched: time.Hour, WantedPairs: []PairBeat{{Election: 2, Round: 1}},
 		Demands: []quorate.Demand{{Tenant: "a", Samples: 0.25}, {Tenant: "b", Samples: 1, Requests: 1e-9}},
 		Load:    &NodeLoad{WritesPerSecond: 1500.5, CPU: 0.25, Memory: 1 << 30, Disk: 1 << 41},
 		Version: "v1.2.3",
@@ -66,7 +65,7 @@ func TestALoadThatNoNodeCanHaveIsUnknown(t *testing.T) {
 }
 
 func TestAnswersToHeartbeatsSurviveTheirMessages(t *testing.T) {
-	want := HeartbeatAnswer{Pairs: []PairBeat{{Election: 1, Round: 2}}, Nodes: 3, OtherDemands: []quorate.Demand{{Tenant: "a", Samples: 2, Requests: 0.5}}, Removed: []quorate.TenantID{7, 8}}
+	want := HeartbeatAnswer{Nodes: 3, OtherDemands: []quorate.Demand{{Tenant: "a", Samples: 2, Requests: 0.5}}, Removed: []quorate.TenantID{7, 8}}
 	if got := ReadHeartbeatAnswer(HeartbeatAnswerMessage(want)); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v is read as %+v", want, got)
 	}

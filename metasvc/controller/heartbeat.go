@@ -35,13 +35,8 @@ type Heartbeat struct {
 	// Sets are the node's replicas.
 	Sets []SetBeat
 	// Pairs are what the node has received of elected replicas since it started, by
-	// election and round. They were read after MapVersion (PROTOCOL 28).
+	// election and round (PROTOCOL 28).
 	Pairs []PairBeat
-	// Watched is how long ago the node started to note Pairs.
-	Watched time.Duration
-	// WantedPairs are rounds about which the node wants to know what other nodes have
-	// received. Only their Election and Round are set.
-	WantedPairs []PairBeat
 	// Demands are what tenants with limits on rates ask of the node.
 	Demands []quorate.Demand
 	// Load is what the node does and has. It is nil if that is unknown.
@@ -73,8 +68,6 @@ func (b Heartbeat) clockOffset() time.Duration {
 
 // HeartbeatAnswer is the metadata leader's answer to a heartbeat.
 type HeartbeatAnswer struct {
-	// Pairs are what all nodes together know about the WantedPairs.
-	Pairs []PairBeat
 	// Nodes is the number of nodes that share limits on rates. A leader of an earlier
 	// version answers 0.
 	Nodes int

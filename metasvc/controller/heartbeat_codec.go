@@ -18,8 +18,8 @@ func HeartbeatMessage(h Heartbeat) *nodeproto.Heartbeat {
 		Node: nodeproto.OfNode(h.Node), ClockMs: h.Clock.UnixMilli(), MapVersion: h.MapVersion,
 		FreeBytes: h.Free, Space: nodeproto.Space(h.Space),
 		OldestFormat: uint32(h.Formats.Oldest), NewestFormat: uint32(h.Formats.Newest),
-		Sets:  make([]*nodeproto.SetBeat, len(h.Sets)),
-		Pairs: pairMessages(h.Pairs), WantedPairs: pairMessages(h.WantedPairs), WatchedMs: uint64(max(0, h.Watched.Milliseconds())),
+		Sets:    make([]*nodeproto.SetBeat, len(h.Sets)),
+		Pairs:   pairMessages(h.Pairs),
 		Demands: demandMessages(h.Demands), Version: h.Version, Declaration: declarationMessage(h.Declaration),
 		Footprint: footprintMessage(h.Footprint),
 	}
@@ -65,8 +65,7 @@ func ReadHeartbeat(m *nodeproto.Heartbeat) (Heartbeat, error) {
 			Applied: s.GetAppliedIndex(), LastWrite: s.GetLastWriteIndex(), Broken: s.GetBroken(), Why: s.GetWhy(), Whole: s.GetWhole(), Remote: s.GetRemote(),
 		})
 	}
-	h.Watched = milliseconds(m.GetWatchedMs())
-	h.Pairs, h.WantedPairs = readPairs(m.GetPairs()), readPairs(m.GetWantedPairs())
+	h.Pairs = readPairs(m.GetPairs())
 	h.Demands = readDemands(m.GetDemands(), 1)
 	h.Footprint = readFootprint(m.GetFootprint())
 	h.Load = readLoad(m.GetLoad())
@@ -109,14 +108,14 @@ func readLoad(m *nodeproto.NodeLoad) *NodeLoad {
 // HeartbeatAnswerMessage returns the message for an answer to a heartbeat.
 func HeartbeatAnswerMessage(a HeartbeatAnswer) *nodeproto.HeartbeatResult {
 	return &nodeproto.HeartbeatResult{
-		Pairs: pairMessages(a.Pairs), Nodes: uint32(a.Nodes), OtherDemands: demandMessages(a.OtherDemands), RemovedTenants: tenantNumbers(a.Removed),
+		Nodes: uint32(a.Nodes), OtherDemands: demandMessages(a.OtherDemands), RemovedTenants: tenantNumbers(a.Removed),
 	}
 }
 
 // ReadHeartbeatAnswer decodes a message to an answer.
 func ReadHeartbeatAnswer(m *nodeproto.HeartbeatResult) HeartbeatAnswer {
 	return HeartbeatAnswer{
-		Pairs: readPairs(m.GetPairs()), Nodes: int(m.GetNodes()), OtherDemands: readDemands(m.GetOtherDemands(), float64(m.GetNodes())),
+		Nodes: int(m.GetNodes()), OtherDemands: readDemands(m.GetOtherDemands(), float64(m.GetNodes())),
 		Removed: readTenants(m.GetRemovedTenants()),
 	}
 }
@@ -141,7 +140,6 @@ func pairMessages(pairs []PairBeat) []*nodeproto.PairBeat {
 	for i, p := range pairs {
 		messages[i] = &nodeproto.PairBeat{
 			Election: uint64(p.Election), Round: p.Round, AgeMs: uint64(max(0, p.Age.Milliseconds())), NewestMs: p.Newest,
-			Spans: &nodeproto.PairSpans{StoredStartMs: p.Stored.Start, StoredEndMs: p.Stored.End, EarlyStartMs: p.Early.Start, EarlyEndMs: p.Early.End},
 		}
 	}
 	return messages
@@ -150,11 +148,8 @@ func pairMessages(pairs []PairBeat) []*nodeproto.PairBeat {
 // readPairs decodes the output of pairMessages. It returns the reports in order.
 func readPairs(messages []*nodeproto.PairBeat) (pairs []PairBeat) {
 	for _, m := range messages {
-		spans := m.GetSpans()
 		pairs = append(pairs, PairBeat{
 			Election: clusterstate.ElectionID(m.GetElection()), Round: m.GetRound(), Age: milliseconds(m.GetAgeMs()), Newest: m.GetNewestMs(),
-			Stored: SampleSpan{spans.GetStoredStartMs(), spans.GetStoredEndMs()},
-			Early:  SampleSpan{spans.GetEarlyStartMs(), spans.GetEarlyEndMs()},
 		})
 	}
 	slices.SortFunc(pairs, PairBeat.Compare)

@@ -9,7 +9,7 @@ import (
 
 // leasedAfter is how long after its commit a version is in the map of every node that holds a lease.
 // A lease counts from the sending of a request, and needs all that was committed by then (PROTOCOL 7).
-const leasedAfter = clusterstate.MapLease + leaseNoticed
+const leasedAfter = clusterstate.MapLease + time.Second
 
 // leaseFloor finds the oldest map with which a node can hold a lease. It is immutable, and the zero
 // value knows of no version.

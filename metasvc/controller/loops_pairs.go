@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -15,9 +14,6 @@ const (
 	// forgetElectionsAfter is how long a group must be silent before its election is
 	// removed.
 	forgetElectionsAfter = 30 * 24 * time.Hour
-	// leaseNoticed is more than the time in which the write path notices that the map lease
-	// has ended.
-	leaseNoticed = time.Second
 )
 
 // elect completes a node's proposal to elect another replica. It refuses the proposal
@@ -37,54 +33,22 @@ func (v view) elect(c clusterstate.Elect) (clusterstate.Elect, *clusterstate.Ref
 		return c, clusterstate.Refuse(clusterstate.ReasonBusy, "cluster %q: replica %q may have been silent for only %v, and %v are needed to elect %q",
 			e.Group, e.Current().Replica, silent.Truncate(time.Millisecond), c.Failover, c.Replica)
 	}
-	c.Term, c.Now, c.From = v.term, v.now.UnixMilli(), max(c.From, e.Current().From)
+	c.Term, c.Now, c.From = v.term, v.now.UnixMilli(), v.now.Add(-c.Failover).UnixMilli()
 	if heard {
-		c.From = max(c.From, last.Newest+1)
+		c.From = last.Newest + 1
 	}
 	return c, nil
 }
 
-// effectiveTurns returns the pending elections that take effect: every node has reported
-// under a map that contains them, or can hold no lease with an older one. The reports are
-// needed, so this node's own map does not count as one.
+// effectiveTurns returns the pending elections that every node knows, unless it has lost its map lease.
 func (v view) effectiveTurns() (turns []clusterstate.EffectiveTurn) {
-	v.mapVersion = nil
-	reported := v.knownEverywhere()
+	known := v.knownEverywhere()
 	for _, e := range clusterstate.ByKey(v.state.Elections) {
-		if e.Pending && e.Announced <= reported {
-			turns = append(turns, clusterstate.EffectiveTurn{Election: e.ID, Announced: e.Announced, From: v.turnStart(e)})
+		if e.Pending && e.Announced <= known {
+			turns = append(turns, clusterstate.EffectiveTurn{Election: e.ID, Announced: e.Announced, From: e.Current().From})
 		}
 	}
 	return turns
-}
-
-// turnStart returns the sample time (ms) from which a pending turn counts: after
-// everything that nodes have stored of the replica before. Since nodes store nothing more
-// of it once they know of the election, their reports are complete. Two kinds of nodes may
-// have stored samples that nobody reports: one that has restarted, until its start, and
-// one that has not reported, until the end of its lease with a map that lacks the election.
-func (v view) turnStart(e *clusterstate.Election) int64 {
-	from := e.Current().From
-	last, heard := LastHeard(slices.Values(v.beats), e.ID, e.Round-1, v.now)
-	lastHeard := v.now.Add(-last.Age)
-	ahead := time.Duration(0) // of the replica's clock
-	if heard && last.Newest != math.MinInt64 {
-		from = max(from, last.Newest+1)
-		ahead = max(0, time.UnixMilli(last.Newest).Sub(lastHeard.Round(0)))
-	}
-	for id := range v.state.Nodes {
-		unreported := v.lastContact(id).Add(clusterstate.MapLease + leaseNoticed)
-		if e.Announced <= v.leased && unreported.After(v.now) {
-			unreported = v.now
-		}
-		if beat, ok := v.beatOf(id); ok && beat.MapVersion >= e.Announced {
-			unreported = beat.Received.Add(-beat.Watched)
-		}
-		if !heard || unreported.After(lastHeard) {
-			from = max(from, unreported.Add(ahead).UnixMilli()+1)
-		}
-	}
-	return from
 }
 
 // planPairs records which elections are in use, and removes those that nobody needs.

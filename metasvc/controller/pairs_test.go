@@ -2,16 +2,13 @@ package controller
 
 import (
 	"errors"
-	"math"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/metasvc/clusterstate"
-	"github.com/quorate/quorate/metasvc/metatest"
 )
 
 // newPairs returns a cluster of three nodes, where replica a of the group eu is elected.
@@ -86,48 +83,6 @@ func TestDecideJudgesElections(t *testing.T) {
 	}
 }
 
-// TestProtocol28ATurnBeginsAfterWhatNodesMayHaveStored: the next replica counts after the
-// samples of the last one, also after those that nobody reports.
-func TestProtocol28ATurnBeginsAfterWhatNodesMayHaveStored(t *testing.T) {
-	w := newPairs(t)
-	w.Must(t, clusterstate.Elect{Tenant: 1, Group: "eu", Replica: "b", Round: 1, Term: 1, From: w.now.Add(-time.Hour).UnixMilli()})
-	ago := func(d time.Duration) time.Time { return w.now.Add(-d) }
-	for name, tc := range map[string]struct {
-		change func(view)
-		want   time.Time // the last sample of the replica before
-	}{
-		"every node reports": {func(view) {}, ago(35 * time.Second)},
-		"a node has restarted since": {func(v view) {
-			v.beats[2].Watched = 9 * time.Second
-		}, ago(10 * time.Second)},
-		"a node restarted before": {func(v view) {
-			v.beats[2].Watched = time.Minute
-		}, ago(35 * time.Second)},
-		"a node is lost": {func(v view) {
-			v.beats[2].Received, v.beats[2].MapVersion = ago(25*time.Second), 0
-		}, ago(25*time.Second - clusterstate.MapLease - leaseNoticed)},
-		"a node was lost long ago": {func(v view) {
-			v.beats[2].Received, v.beats[2].MapVersion = ago(10*time.Minute), 0
-		}, ago(35 * time.Second)},
-	} {
-		v := w.view()
-		for i := range v.beats {
-			v.beats[i].MapVersion, v.beats[i].Watched = v.state.Index, time.Hour
-		}
-		report(v, 0, 1, 39*time.Second, ago(40*time.Second))
-		report(v, 1, 1, 34*time.Second, ago(35*time.Second))
-		tc.change(v)
-		turns := v.effectiveTurns()
-		if len(turns) != 1 || turns[0].From != tc.want.UnixMilli()+1 {
-			t.Errorf("%s: got %+v, want a turn after %v", name, turns, tc.want)
-		}
-	}
-	v := w.view() // whose maps have version 0
-	if turns := v.effectiveTurns(); turns != nil {
-		t.Errorf("an election that no node knows is effective: %+v", turns)
-	}
-}
-
 func TestElectionsThatNobodyNeedsAreForgotten(t *testing.T) {
 	w := newPairs(t)
 	plan := func(after, age time.Duration) []Action {
@@ -161,48 +116,19 @@ func TestElectionsThatNobodyNeedsAreForgotten(t *testing.T) {
 	}
 }
 
-func TestNodesLearnWhatOthersHaveReceived(t *testing.T) {
-	now := time.UnixMilli(1 << 40)
-	h := &Heartbeats{Now: func() time.Time { return now }}
-	h.Record(Heartbeat{Node: metatest.Node("n1", 1), Pairs: []PairBeat{{Election: 1, Round: 1, Age: time.Second, Newest: 5}, {Election: 1, Round: 2, Age: time.Minute, Newest: 9}}})
-	now = now.Add(time.Second)
-	h.Record(Heartbeat{Node: metatest.Node("n2", 1), Pairs: []PairBeat{{Election: 1, Round: 2, Age: time.Hour, Newest: 10}}})
-	got := h.Pairs([]PairBeat{{Election: 1, Round: 2}, {Election: 1, Round: 3}, {Election: 2, Round: 1}})
-	if want := []PairBeat{{Election: 1, Round: 2, Age: time.Minute + time.Second, Newest: 10}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
-func TestSpansOfNodesAreJoined(t *testing.T) {
-	for name, tc := range map[string]struct {
-		other PairBeat
-		want  SampleSpan
-	}{
-		"they overlap":      {PairBeat{Stored: SampleSpan{15, 30}}, SampleSpan{10, 30}},
-		"they are apart":    {PairBeat{Stored: SampleSpan{25, 30}}, SampleSpan{25, 30}},
-		"nothing is stored": {PairBeat{Newest: 50}, SampleSpan{10, 20}},
-		"only early ones":   {PairBeat{Newest: math.MinInt64}, SampleSpan{10, 20}},
-	} {
-		beats := []Heartbeat{{Pairs: []PairBeat{{Stored: SampleSpan{10, 20}}}}, {Pairs: readPairs(pairMessages([]PairBeat{tc.other}))}}
-		if last, _ := LastHeard(slices.Values(beats), 0, 0, time.Time{}); last.Stored != tc.want {
-			t.Errorf("%s: got %v, want %v", name, last.Stored, tc.want)
-		}
-	}
-}
-
 func TestProtocol28ATurnDoesNotWaitForAFrozenMap(t *testing.T) {
 	w := newPairs(t)
 	w.Must(t, clusterstate.Elect{Tenant: 1, Group: "eu", Replica: "b", Round: 1, Term: 1, From: w.now.Add(-time.Hour).UnixMilli()})
 	v := w.view()
 	for i := range v.beats {
-		v.beats[i].MapVersion, v.beats[i].Watched = v.state.Index, time.Hour
+		v.beats[i].MapVersion = v.state.Index
 	}
 	v.beats[2].MapVersion = 1
 	if turns := v.effectiveTurns(); len(turns) != 0 {
 		t.Errorf("a node may hold a lease without the election, and %+v take effect", turns)
 	}
 	v.leased = v.state.Index
-	if turns := v.effectiveTurns(); len(turns) != 1 || turns[0].From != w.now.UnixMilli()+1 {
-		t.Errorf("%+v take effect, want one that begins after what the node may have stored by now", turns)
+	if turns := v.effectiveTurns(); len(turns) != 1 {
+		t.Errorf("%+v take effect, want one", turns)
 	}
 }

@@ -328,9 +328,9 @@ func TestHeartbeatsReachTheLeaderOfTheMoment(t *testing.T) {
 		for i, name := range []string{"n1", "n4"} {
 			c.start(func(ctx context.Context) error {
 				return c.links[name].Beat(ctx, time.Second, func() controller.Heartbeat {
-					return controller.Heartbeat{Node: nodeID(name), Clock: time.Now(), MapVersion: 7, Pairs: []controller.PairBeat{round}, WantedPairs: []controller.PairBeat{round}, Demands: []quorate.Demand{{Tenant: "a"}}}
+					return controller.Heartbeat{Node: nodeID(name), Clock: time.Now(), MapVersion: 7, Pairs: []controller.PairBeat{round}, Demands: []quorate.Demand{{Tenant: "a"}}}
 				}, func(answer controller.HeartbeatAnswer) {
-					if len(answer.Pairs) == 1 && answer.Pairs[0].Election == round.Election && answer.Nodes > 0 && len(answer.OtherDemands) == 1 {
+					if answer.Nodes > 0 && len(answer.OtherDemands) == 1 {
 						learned[i].Add(1)
 					}
 				})

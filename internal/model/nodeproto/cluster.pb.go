@@ -612,11 +612,6 @@ type Heartbeat struct {
 	NewestFormat uint32 `protobuf:"varint,8,opt,name=newest_format,json=newestFormat,proto3" json:"newest_format,omitempty"`
 	// The replicas of HA pairs that were elected, of which the node has received samples.
 	Pairs []*PairBeat `protobuf:"bytes,9,rep,name=pairs,proto3" json:"pairs,omitempty"`
-	// How long ago the node started to note them, in ms.
-	WatchedMs uint64 `protobuf:"varint,10,opt,name=watched_ms,json=watchedMs,proto3" json:"watched_ms,omitempty"`
-	// The elected replicas about which the node wants to know what other nodes have received.
-	// Only election and round are set.
-	WantedPairs []*PairBeat `protobuf:"bytes,11,rep,name=wanted_pairs,json=wantedPairs,proto3" json:"wanted_pairs,omitempty"`
 	// Of the tenants with limits on rates that were active lately, at most 1000.
 	Demands []*Demand `protobuf:"bytes,12,rep,name=demands,proto3" json:"demands,omitempty"`
 	// Not set when it is not known.
@@ -718,20 +713,6 @@ func (x *Heartbeat) GetNewestFormat() uint32 {
 func (x *Heartbeat) GetPairs() []*PairBeat {
 	if x != nil {
 		return x.Pairs
-	}
-	return nil
-}
-
-func (x *Heartbeat) GetWatchedMs() uint64 {
-	if x != nil {
-		return x.WatchedMs
-	}
-	return 0
-}
-
-func (x *Heartbeat) GetWantedPairs() []*PairBeat {
-	if x != nil {
-		return x.WantedPairs
 	}
 	return nil
 }
@@ -1094,9 +1075,7 @@ type PairBeat struct {
 	// The time since the node last stored newer samples of the replica, in ms.
 	AgeMs uint64 `protobuf:"varint,3,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
 	// The time of the newest sample that the node may have stored of it, in ms since 1970.
-	NewestMs int64 `protobuf:"zigzag64,4,opt,name=newest_ms,json=newestMs,proto3" json:"newest_ms,omitempty"`
-	// What the node has stored of it.
-	Spans         *PairSpans `protobuf:"bytes,5,opt,name=spans,proto3" json:"spans,omitempty"`
+	NewestMs      int64 `protobuf:"zigzag64,4,opt,name=newest_ms,json=newestMs,proto3" json:"newest_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1159,83 +1138,6 @@ func (x *PairBeat) GetNewestMs() int64 {
 	return 0
 }
 
-func (x *PairBeat) GetSpans() *PairSpans {
-	if x != nil {
-		return x.Spans
-	}
-	return nil
-}
-
-// PairSpans are sample times in ms since 1970. The ends are exclusive.
-type PairSpans struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	StoredStartMs int64                  `protobuf:"zigzag64,1,opt,name=stored_start_ms,json=storedStartMs,proto3" json:"stored_start_ms,omitempty"`
-	StoredEndMs   int64                  `protobuf:"zigzag64,2,opt,name=stored_end_ms,json=storedEndMs,proto3" json:"stored_end_ms,omitempty"`
-	// For requests that were ahead of the node's clock.
-	EarlyStartMs  int64 `protobuf:"zigzag64,3,opt,name=early_start_ms,json=earlyStartMs,proto3" json:"early_start_ms,omitempty"`
-	EarlyEndMs    int64 `protobuf:"zigzag64,4,opt,name=early_end_ms,json=earlyEndMs,proto3" json:"early_end_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *PairSpans) Reset() {
-	*x = PairSpans{}
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[15]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *PairSpans) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*PairSpans) ProtoMessage() {}
-
-func (x *PairSpans) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[15]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use PairSpans.ProtoReflect.Descriptor instead.
-func (*PairSpans) Descriptor() ([]byte, []int) {
-	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
-}
-
-func (x *PairSpans) GetStoredStartMs() int64 {
-	if x != nil {
-		return x.StoredStartMs
-	}
-	return 0
-}
-
-func (x *PairSpans) GetStoredEndMs() int64 {
-	if x != nil {
-		return x.StoredEndMs
-	}
-	return 0
-}
-
-func (x *PairSpans) GetEarlyStartMs() int64 {
-	if x != nil {
-		return x.EarlyStartMs
-	}
-	return 0
-}
-
-func (x *PairSpans) GetEarlyEndMs() int64 {
-	if x != nil {
-		return x.EarlyEndMs
-	}
-	return 0
-}
-
 // Demand is how much of its rates a tenant asks for, whether it gets it or not. 1 stands for
 // a whole limit.
 type Demand struct {
@@ -1249,7 +1151,7 @@ type Demand struct {
 
 func (x *Demand) Reset() {
 	*x = Demand{}
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[16]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1261,7 +1163,7 @@ func (x *Demand) String() string {
 func (*Demand) ProtoMessage() {}
 
 func (x *Demand) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[16]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1274,7 +1176,7 @@ func (x *Demand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Demand.ProtoReflect.Descriptor instead.
 func (*Demand) Descriptor() ([]byte, []int) {
-	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{16}
+	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Demand) GetTenant() string {
@@ -1301,8 +1203,6 @@ func (x *Demand) GetRequests() float64 {
 // HeartbeatResult answers a heartbeat, as the result in a LeaderResponse.
 type HeartbeatResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What all nodes together know of the wanted pairs.
-	Pairs []*PairBeat `protobuf:"bytes,1,rep,name=pairs,proto3" json:"pairs,omitempty"`
 	// The nodes that share limits on rates: those of which the leader has heard lately.
 	Nodes uint32 `protobuf:"varint,2,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	// The demand at the other nodes, for each tenant in the heartbeat's demands.
@@ -1316,7 +1216,7 @@ type HeartbeatResult struct {
 
 func (x *HeartbeatResult) Reset() {
 	*x = HeartbeatResult{}
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[17]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1328,7 +1228,7 @@ func (x *HeartbeatResult) String() string {
 func (*HeartbeatResult) ProtoMessage() {}
 
 func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[17]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1341,14 +1241,7 @@ func (x *HeartbeatResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResult.ProtoReflect.Descriptor instead.
 func (*HeartbeatResult) Descriptor() ([]byte, []int) {
-	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{17}
-}
-
-func (x *HeartbeatResult) GetPairs() []*PairBeat {
-	if x != nil {
-		return x.Pairs
-	}
-	return nil
+	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HeartbeatResult) GetNodes() uint32 {
@@ -1403,7 +1296,7 @@ type SetBeat struct {
 
 func (x *SetBeat) Reset() {
 	*x = SetBeat{}
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[18]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1415,7 +1308,7 @@ func (x *SetBeat) String() string {
 func (*SetBeat) ProtoMessage() {}
 
 func (x *SetBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[18]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1428,7 +1321,7 @@ func (x *SetBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBeat.ProtoReflect.Descriptor instead.
 func (*SetBeat) Descriptor() ([]byte, []int) {
-	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{18}
+	return file_internal_model_nodeproto_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetBeat) GetSet() uint64 {
@@ -1534,7 +1427,7 @@ type Introduction_Whereabouts struct {
 
 func (x *Introduction_Whereabouts) Reset() {
 	*x = Introduction_Whereabouts{}
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[19]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1546,7 +1439,7 @@ func (x *Introduction_Whereabouts) String() string {
 func (*Introduction_Whereabouts) ProtoMessage() {}
 
 func (x *Introduction_Whereabouts) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[19]
+	mi := &file_internal_model_nodeproto_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1515,7 @@ const file_internal_model_nodeproto_cluster_proto_rawDesc = "" +
 	"\vWhereabouts\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x19\n" +
-	"\bsince_ns\x18\x03 \x01(\x04R\asinceNs\"\xbd\x05\n" +
+	"\bsince_ns\x18\x03 \x01(\x04R\asinceNs\"\xec\x04\n" +
 	"\tHeartbeat\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.quorate.node.v1.NodeIDR\x04node\x12\x19\n" +
 	"\bclock_ms\x18\x02 \x01(\x12R\aclockMs\x12\x1f\n" +
@@ -1634,16 +1527,13 @@ const file_internal_model_nodeproto_cluster_proto_rawDesc = "" +
 	"\x04sets\x18\x06 \x03(\v2\x18.quorate.node.v1.SetBeatR\x04sets\x12#\n" +
 	"\roldest_format\x18\a \x01(\rR\foldestFormat\x12#\n" +
 	"\rnewest_format\x18\b \x01(\rR\fnewestFormat\x12/\n" +
-	"\x05pairs\x18\t \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x12\x1d\n" +
-	"\n" +
-	"watched_ms\x18\n" +
-	" \x01(\x04R\twatchedMs\x12<\n" +
-	"\fwanted_pairs\x18\v \x03(\v2\x19.quorate.node.v1.PairBeatR\vwantedPairs\x121\n" +
+	"\x05pairs\x18\t \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x121\n" +
 	"\ademands\x18\f \x03(\v2\x17.quorate.node.v1.DemandR\ademands\x12-\n" +
 	"\x04load\x18\r \x01(\v2\x19.quorate.node.v1.NodeLoadR\x04load\x12\x18\n" +
 	"\aversion\x18\x0e \x01(\tR\aversion\x12>\n" +
 	"\vdeclaration\x18\x0f \x01(\v2\x1c.quorate.node.v1.DeclarationR\vdeclaration\x128\n" +
-	"\tfootprint\x18\x10 \x01(\v2\x1a.quorate.node.v1.FootprintR\tfootprint\"\xe1\x01\n" +
+	"\tfootprint\x18\x10 \x01(\v2\x1a.quorate.node.v1.FootprintR\tfootprintJ\x04\b\n" +
+	"\x10\vJ\x04\b\v\x10\f\"\xe1\x01\n" +
 	"\tFootprint\x12,\n" +
 	"\x12series_share_bytes\x18\x01 \x01(\x04R\x10seriesShareBytes\x12\x1f\n" +
 	"\vroute_bytes\x18\x02 \x01(\x04R\n" +
@@ -1680,28 +1570,20 @@ const file_internal_model_nodeproto_cluster_proto_rawDesc = "" +
 	"\x03cpu\x18\x02 \x01(\x01R\x03cpu\x12!\n" +
 	"\fmemory_bytes\x18\x03 \x01(\x04R\vmemoryBytes\x12\x1d\n" +
 	"\n" +
-	"disk_bytes\x18\x04 \x01(\x04R\tdiskBytes\"\xa2\x01\n" +
+	"disk_bytes\x18\x04 \x01(\x04R\tdiskBytes\"v\n" +
 	"\bPairBeat\x12\x1a\n" +
 	"\belection\x18\x01 \x01(\x04R\belection\x12\x14\n" +
 	"\x05round\x18\x02 \x01(\x04R\x05round\x12\x15\n" +
 	"\x06age_ms\x18\x03 \x01(\x04R\x05ageMs\x12\x1b\n" +
-	"\tnewest_ms\x18\x04 \x01(\x12R\bnewestMs\x120\n" +
-	"\x05spans\x18\x05 \x01(\v2\x1a.quorate.node.v1.PairSpansR\x05spans\"\x9f\x01\n" +
-	"\tPairSpans\x12&\n" +
-	"\x0fstored_start_ms\x18\x01 \x01(\x12R\rstoredStartMs\x12\"\n" +
-	"\rstored_end_ms\x18\x02 \x01(\x12R\vstoredEndMs\x12$\n" +
-	"\x0eearly_start_ms\x18\x03 \x01(\x12R\fearlyStartMs\x12 \n" +
-	"\fearly_end_ms\x18\x04 \x01(\x12R\n" +
-	"earlyEndMs\"V\n" +
+	"\tnewest_ms\x18\x04 \x01(\x12R\bnewestMsJ\x04\b\x05\x10\x06\"V\n" +
 	"\x06Demand\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x18\n" +
 	"\asamples\x18\x02 \x01(\x01R\asamples\x12\x1a\n" +
-	"\brequests\x18\x03 \x01(\x01R\brequests\"\xbf\x01\n" +
-	"\x0fHeartbeatResult\x12/\n" +
-	"\x05pairs\x18\x01 \x03(\v2\x19.quorate.node.v1.PairBeatR\x05pairs\x12\x14\n" +
+	"\brequests\x18\x03 \x01(\x01R\brequests\"\x94\x01\n" +
+	"\x0fHeartbeatResult\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\rR\x05nodes\x12<\n" +
 	"\rother_demands\x18\x03 \x03(\v2\x17.quorate.node.v1.DemandR\fotherDemands\x12'\n" +
-	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenants\"\xd6\x02\n" +
+	"\x0fremoved_tenants\x18\x04 \x03(\x04R\x0eremovedTenantsJ\x04\b\x01\x10\x02\"\xd6\x02\n" +
 	"\aSetBeat\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\x04R\x03set\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\x04R\areplica\x12\x14\n" +
@@ -1736,7 +1618,7 @@ func file_internal_model_nodeproto_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_model_nodeproto_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_internal_model_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_internal_model_nodeproto_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_internal_model_nodeproto_cluster_proto_goTypes = []any{
 	(Space)(0),                       // 0: quorate.node.v1.Space
 	(*MetaNode)(nil),                 // 1: quorate.node.v1.MetaNode
@@ -1754,46 +1636,42 @@ var file_internal_model_nodeproto_cluster_proto_goTypes = []any{
 	(*Declaration)(nil),              // 13: quorate.node.v1.Declaration
 	(*NodeLoad)(nil),                 // 14: quorate.node.v1.NodeLoad
 	(*PairBeat)(nil),                 // 15: quorate.node.v1.PairBeat
-	(*PairSpans)(nil),                // 16: quorate.node.v1.PairSpans
-	(*Demand)(nil),                   // 17: quorate.node.v1.Demand
-	(*HeartbeatResult)(nil),          // 18: quorate.node.v1.HeartbeatResult
-	(*SetBeat)(nil),                  // 19: quorate.node.v1.SetBeat
-	(*Introduction_Whereabouts)(nil), // 20: quorate.node.v1.Introduction.Whereabouts
-	nil,                              // 21: quorate.node.v1.Declaration.RetentionsMsEntry
-	nil,                              // 22: quorate.node.v1.Declaration.BucketsEntry
-	nil,                              // 23: quorate.node.v1.Declaration.AgreedEntry
-	(*NodeID)(nil),                   // 24: quorate.node.v1.NodeID
+	(*Demand)(nil),                   // 16: quorate.node.v1.Demand
+	(*HeartbeatResult)(nil),          // 17: quorate.node.v1.HeartbeatResult
+	(*SetBeat)(nil),                  // 18: quorate.node.v1.SetBeat
+	(*Introduction_Whereabouts)(nil), // 19: quorate.node.v1.Introduction.Whereabouts
+	nil,                              // 20: quorate.node.v1.Declaration.RetentionsMsEntry
+	nil,                              // 21: quorate.node.v1.Declaration.BucketsEntry
+	nil,                              // 22: quorate.node.v1.Declaration.AgreedEntry
+	(*NodeID)(nil),                   // 23: quorate.node.v1.NodeID
 }
 var file_internal_model_nodeproto_cluster_proto_depIdxs = []int32{
-	24, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
-	24, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
-	24, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
-	24, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
+	23, // 0: quorate.node.v1.MetaNode.node:type_name -> quorate.node.v1.NodeID
+	23, // 1: quorate.node.v1.HelloResponse.node:type_name -> quorate.node.v1.NodeID
+	23, // 2: quorate.node.v1.HelloResponse.promised:type_name -> quorate.node.v1.NodeID
+	23, // 3: quorate.node.v1.HelloResponse.leader:type_name -> quorate.node.v1.NodeID
 	1,  // 4: quorate.node.v1.HelloResponse.meta_nodes:type_name -> quorate.node.v1.MetaNode
 	1,  // 5: quorate.node.v1.LeaderResponse.leader:type_name -> quorate.node.v1.MetaNode
-	20, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
-	24, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
+	19, // 6: quorate.node.v1.Introduction.nodes:type_name -> quorate.node.v1.Introduction.Whereabouts
+	23, // 7: quorate.node.v1.Heartbeat.node:type_name -> quorate.node.v1.NodeID
 	0,  // 8: quorate.node.v1.Heartbeat.space:type_name -> quorate.node.v1.Space
-	19, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
+	18, // 9: quorate.node.v1.Heartbeat.sets:type_name -> quorate.node.v1.SetBeat
 	15, // 10: quorate.node.v1.Heartbeat.pairs:type_name -> quorate.node.v1.PairBeat
-	15, // 11: quorate.node.v1.Heartbeat.wanted_pairs:type_name -> quorate.node.v1.PairBeat
-	17, // 12: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
-	14, // 13: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
-	13, // 14: quorate.node.v1.Heartbeat.declaration:type_name -> quorate.node.v1.Declaration
-	11, // 15: quorate.node.v1.Heartbeat.footprint:type_name -> quorate.node.v1.Footprint
-	12, // 16: quorate.node.v1.Footprint.sets:type_name -> quorate.node.v1.SetFootprint
-	21, // 17: quorate.node.v1.Declaration.retentions_ms:type_name -> quorate.node.v1.Declaration.RetentionsMsEntry
-	22, // 18: quorate.node.v1.Declaration.buckets:type_name -> quorate.node.v1.Declaration.BucketsEntry
-	23, // 19: quorate.node.v1.Declaration.agreed:type_name -> quorate.node.v1.Declaration.AgreedEntry
-	16, // 20: quorate.node.v1.PairBeat.spans:type_name -> quorate.node.v1.PairSpans
-	15, // 21: quorate.node.v1.HeartbeatResult.pairs:type_name -> quorate.node.v1.PairBeat
-	17, // 22: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
-	24, // 23: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	16, // 11: quorate.node.v1.Heartbeat.demands:type_name -> quorate.node.v1.Demand
+	14, // 12: quorate.node.v1.Heartbeat.load:type_name -> quorate.node.v1.NodeLoad
+	13, // 13: quorate.node.v1.Heartbeat.declaration:type_name -> quorate.node.v1.Declaration
+	11, // 14: quorate.node.v1.Heartbeat.footprint:type_name -> quorate.node.v1.Footprint
+	12, // 15: quorate.node.v1.Footprint.sets:type_name -> quorate.node.v1.SetFootprint
+	20, // 16: quorate.node.v1.Declaration.retentions_ms:type_name -> quorate.node.v1.Declaration.RetentionsMsEntry
+	21, // 17: quorate.node.v1.Declaration.buckets:type_name -> quorate.node.v1.Declaration.BucketsEntry
+	22, // 18: quorate.node.v1.Declaration.agreed:type_name -> quorate.node.v1.Declaration.AgreedEntry
+	16, // 19: quorate.node.v1.HeartbeatResult.other_demands:type_name -> quorate.node.v1.Demand
+	23, // 20: quorate.node.v1.Introduction.Whereabouts.node:type_name -> quorate.node.v1.NodeID
+	21, // [21:21] is the sub-list for method output_type
+	21, // [21:21] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_internal_model_nodeproto_cluster_proto_init() }
@@ -1808,7 +1686,7 @@ func file_internal_model_nodeproto_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_model_nodeproto_cluster_proto_rawDesc), len(file_internal_model_nodeproto_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   23,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

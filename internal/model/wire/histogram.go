@@ -93,6 +93,20 @@ func AppendFloatHistogram(dst []byte, h *histogram.FloatHistogram) []byte {
 	return appendCustom(dst, h.CustomValues)
 }
 
+// HistogramTotals returns the count and the sum of a valid encoded histogram, without reading its buckets.
+func HistogramTotals(encoded []byte) (count, sum float64) {
+	r := newReader(encoded)
+	flags := r.U8()
+	r.Varint() // schema
+	r.Float()  // zero threshold
+	if flags&histogramFloat != 0 {
+		r.Float() // zero count
+		return r.Float(), r.Float()
+	}
+	r.Uvarint() // zero count
+	return float64(r.Uvarint()), r.Float()
+}
+
 // DecodeHistogram decodes the output of AppendHistogram or AppendFloatHistogram.
 // Exactly one of the two histograms is non-nil.
 func DecodeHistogram(b []byte) (*histogram.Histogram, *histogram.FloatHistogram, error) {
@@ -102,8 +116,8 @@ func DecodeHistogram(b []byte) (*histogram.Histogram, *histogram.FloatHistogram,
 
 // IsStaleHistogram reports whether a valid encoded histogram is a stale marker.
 func IsStaleHistogram(encoded []byte) bool {
-	h, fh, _ := DecodeHistogram(encoded)
-	return h != nil && value.IsStaleNaN(h.Sum) || fh != nil && value.IsStaleNaN(fh.Sum)
+	_, sum := HistogramTotals(encoded)
+	return value.IsStaleNaN(sum)
 }
 
 // HistogramDecoder decodes histograms into memory that it uses again after Reset. The zero value is ready to use.

@@ -25,6 +25,7 @@ type Memory struct {
 	config     Config
 	gate       *serieslimit.Memory
 	routeBytes func() int64
+	pairBytes  func(byTenant map[quorate.TenantID]int64)
 	dropped    *prometheus.CounterVec
 
 	mu      sync.Mutex
@@ -33,9 +34,9 @@ type Memory struct {
 }
 
 // Serve answers other nodes from now on. It must be called before any other method. routeBytes
-// returns the size of the route caches.
-func (s *Memory) Serve(routeBytes func() int64) {
-	s.routeBytes = routeBytes
+// returns the size of the route caches and of the HA tracker. pairBytes adds the tracker's to its tenants.
+func (s *Memory) Serve(routeBytes func() int64, pairBytes func(byTenant map[quorate.TenantID]int64)) {
+	s.routeBytes, s.pairBytes = routeBytes, pairBytes
 	nodeproto.MethodSeriesMemory.Handle(s.config.Port, s.answer)
 	nodeproto.MethodSeriesUnknown.Handle(s.config.Port, s.answerUnknown)
 }

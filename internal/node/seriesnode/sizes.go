@@ -48,6 +48,7 @@ func (s *Memory) measure(held int64) tenantSizes {
 		r.Shard().IndexByTenant(sizes.bytes)
 		r.Shard().SeriesByTenant(series)
 	}
+	s.pairBytes(sizes.bytes)
 	for id, bytes := range sizes.bytes {
 		if bytes > sizes.largest.bytes {
 			sizes.largest = largestTenant{id, series[id], bytes}

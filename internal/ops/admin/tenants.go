@@ -237,7 +237,7 @@ func (a *tenantAPI) setRetention(r *http.Request) (any, error) {
 type Pair struct {
 	Tenant  string `json:"tenant"`
 	Cluster string `json:"cluster"`
-	// Replica is the elected server. It owns the series that several servers send.
+	// Replica is the elected server. Another one is elected when none of its samples are stored any more.
 	Replica string `json:"replica"`
 	// Since is the sample time from which it counts.
 	Since string `json:"since"`
@@ -259,9 +259,8 @@ func (a *tenantAPI) pairs(r *http.Request) (any, error) {
 		current := e.Current()
 		p := Pair{Cluster: e.Group, Replica: current.Replica, Since: placedFrom(current.From), Pending: e.Pending}
 		p.Tenant, _ = a.client.TenantName(e.Tenant)
-		last, heard := controller.LastHeard(maps.Values(beats), e.ID, e.Round, now)
-		if stored := last.Stored.Join(last.Early, 0); heard && !stored.Empty() {
-			p.LastSample = quorate.FormatTime(stored.Last())
+		if last, heard := controller.LastHeard(maps.Values(beats), e.ID, e.Round, now); heard {
+			p.LastSample = quorate.FormatTime(last.Newest)
 		}
 		list = append(list, p)
 	}

@@ -67,7 +67,7 @@ func remedyOf(reason ledger.Reason) string {
 	case ledger.Retention, ledger.PastBound:
 		return "Correct the clock of the sender, or the unit of its timestamps. If the times are right, extend the bound that the example names."
 	case ledger.Conflict, ledger.LateConflict:
-		return "Two sources write the same series. Give them a label that tells them apart, or the labels cluster and __replica__ if they are an HA pair."
+		return "Two sources write the same series. Give them a label that tells them apart, or the label __replica__ if they are an HA pair."
 	case ledger.OtherWriter:
 		return "Several processes send equal OTLP resources. Give each its own value of the resource attribute service.instance.id."
 	case ledger.TokenSelectors:

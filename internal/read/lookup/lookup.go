@@ -31,9 +31,10 @@ func (s Series) Add(canonical []byte, position int) {
 }
 
 // Positions returns where the request has a series.
-func (s Series) Positions(series labels.Labels) []int { return s[string(canonicalOf(series))] }
+func (s Series) Positions(series labels.Labels) []int { return s[string(Canonical(series))] }
 
-func canonicalOf(series labels.Labels) []byte {
+// Canonical returns the canonical labels of a series.
+func Canonical(series labels.Labels) []byte {
 	canonical := make([]byte, 0, 512)
 	series.Range(func(l labels.Label) { canonical = wire.AppendLabel(canonical, l.Name, l.Value) })
 	return canonical

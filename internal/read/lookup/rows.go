@@ -212,7 +212,7 @@ func (c *comparison) hasExemplars(ctx context.Context, store Store) (bool, error
 	for _, series := range stored {
 		for _, i := range c.series.Positions(series.SeriesLabels) {
 			for _, e := range series.Exemplars {
-				delete(missing, exemplarKey{i, e.Ts, math.Float64bits(e.Value), string(canonicalOf(e.Labels))})
+				delete(missing, exemplarKey{i, e.Ts, math.Float64bits(e.Value), string(Canonical(e.Labels))})
 			}
 		}
 	}

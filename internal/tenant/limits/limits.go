@@ -80,13 +80,38 @@ type Limits struct {
 type Pairs struct {
 	// Chosen means that an override sets Enabled.
 	Enabled, Chosen bool
+	// NeedsCluster means that only series with both labels are a pair's. That holds until all nodes know the others.
+	NeedsCluster bool
 	// ClusterLabel has the same value on the servers of a pair, and ReplicaLabel a
 	// different one on each.
 	ClusterLabel, ReplicaLabel string
 	// Max is the maximum number of pairs with an election.
 	Max int
-	// Failover is how far another server's samples of a series must be ahead before it takes the series over.
+	// Failover is for how long a server's samples must be overdue before another one takes their target over.
 	Failover model.Duration
+}
+
+// The Prometheus operator gives its servers these external labels. Quorate adds ShardLabel, by the name of the pod.
+const (
+	OperatorPairLabel    = "prometheus"
+	OperatorReplicaLabel = "prometheus_replica"
+	ShardLabel           = "prometheus_shard"
+)
+
+// DefaultReplicaLabel is the default of Pairs.ReplicaLabel.
+const DefaultReplicaLabel = "__replica__"
+
+// IsReplicaLabel reports whether a label names a server. By default, that of the Prometheus operator does too.
+func (p *Pairs) IsReplicaLabel(name []byte) bool {
+	if string(name) == p.ReplicaLabel {
+		return true
+	}
+	return string(name) == OperatorReplicaLabel && p.ReplicaLabel == DefaultReplicaLabel && !p.NeedsCluster
+}
+
+// IsReplicaEnough reports whether a series of a pair needs no cluster label. Exporters use other names than the usual two themselves.
+func (p *Pairs) IsReplicaEnough() bool {
+	return !p.NeedsCluster && (p.ReplicaLabel == DefaultReplicaLabel || p.ReplicaLabel == OperatorReplicaLabel)
 }
 
 // MinFailover is the shortest Pairs.Failover. A healthy Prometheus sends every few seconds, and
@@ -97,7 +122,7 @@ const MinFailover = model.Duration(10 * time.Second)
 // and their failover are Mimir's. Its 20 rules and 70 groups are less than usual rule sets have.
 func Defaults() Limits {
 	return Limits{
-		Pairs:           Pairs{Enabled: true, ClusterLabel: "cluster", ReplicaLabel: "__replica__", Max: 100, Failover: model.Duration(30 * time.Second)},
+		Pairs:           Pairs{Enabled: true, ClusterLabel: "cluster", ReplicaLabel: DefaultReplicaLabel, Max: 100, Failover: model.Duration(30 * time.Second)},
 		MinRuleInterval: model.Duration(time.Second), MaxRulesPerGroup: 2000, MaxRuleGroups: 1000,
 		MaxDescribed: 50_000, MaxMetadataPerMetric: 20,
 	}
@@ -153,11 +178,11 @@ var all = []limit{
 	{"past_grace_period", "How old a sample may be when it arrives (400 above).", func(l *Limits) any { return &l.PastBound }, false, 0},
 	{"drop_exemplars", "Drops all exemplars.", func(l *Limits) any { return &l.NoExemplars }, false, 0},
 	{"drop_native_histograms", "Drops all native histograms.", func(l *Limits) any { return &l.NoHistograms }, false, 0},
-	{acceptPairs, "[HA deduplication](ha-deduplication.md) of series with both HA labels; `true` by default.", func(l *Limits) any { return &l.Pairs.Enabled }, true, 0},
+	{acceptPairs, "[HA deduplication](ha-deduplication.md) of series with a replica label; `true` by default.", func(l *Limits) any { return &l.Pairs.Enabled }, true, 0},
 	{"ha_cluster_label", "The label that names an HA cluster; `cluster` by default.", func(l *Limits) any { return &l.Pairs.ClusterLabel }, true, 0},
-	{"ha_replica_label", "The label that names a server in it; `__replica__` by default. It is removed.", func(l *Limits) any { return &l.Pairs.ReplicaLabel }, true, 0},
+	{"ha_replica_label", "The label that names a server in it; `__replica__` or `prometheus_replica` by default. It is removed.", func(l *Limits) any { return &l.Pairs.ReplicaLabel }, true, 0},
 	{"ha_max_clusters", "HA clusters with an elected server; 100 by default. Further ones are deduplicated without an election.", func(l *Limits) any { return &l.Pairs.Max }, false, 0},
-	{"ha_tracker_failover_timeout", "How long a series must lack its server's samples before a failover: 30 s by default, at least 10 s.", func(l *Limits) any { return &l.Pairs.Failover }, false, MinFailover},
+	{"ha_tracker_failover_timeout", "How long a server's samples must be overdue before a failover: 30 s by default, at least 10 s.", func(l *Limits) any { return &l.Pairs.Failover }, false, MinFailover},
 	{"drop_labels", "Labels that are removed from every series, after `metric_relabel_configs`.", func(l *Limits) any { return &l.DropLabels }, true, 0},
 	{"metric_relabel_configs", "Prometheus relabelling of every series. Rules can read the tenant's name in `__meta_tenant_id`. Dropped series are no error.", func(l *Limits) any { return &l.Relabel }, true, 0},
 	{"max_fetched_series_per_query", "Series that a query returns, or that Prometheus' engine reads for its [fallbacks](queries.md#why-a-query-is-slow) (422 above). Other series that it aggregates or joins do not count. `/series`, label APIs, remote read and exports are exempt.", func(l *Limits) any { return &l.MaxQuerySeries }, false, 0},
@@ -209,7 +234,7 @@ func (l *Limits) Number(name string) float64 {
 func (l *Limits) HasRates() bool { return l.IngestionRate != 0 || l.RequestRate != 0 }
 
 // ConcernSamples reports whether any option decides about single samples or changes
-// labels. Without one, a write request is not looked at again, except for its series with both HA labels.
+// labels. Without one, a write request is not looked at again, except for its series with a replica label.
 func (l *Limits) ConcernSamples() bool {
 	return l.LabelRules != 0 || l.PastBound != 0 || l.FutureBound != 0 || l.NoExemplars || l.NoHistograms
 }

@@ -147,14 +147,11 @@ func (f *filler) isCopy(n int, other *sample) bool {
 // isApart reports whether the samples of two replicas may be neighbours. A fall between them must be a true one, so it
 // needs more distance than a slow scrape can explain, and than their clocks can if both servers were scraping.
 func isApart(earlier, later *sample, interval int64, overlapped bool) bool {
-	least := interval / 2
-	if later.v < earlier.v {
-		least = interval * 9 / 10
-		if overlapped {
-			least = overlap.SafeDistance(interval)
-		}
+	distance, falls := later.t-earlier.t, later.v < earlier.v
+	if falls && !overlapped {
+		return distance >= interval*9/10
 	}
-	return later.t-earlier.t >= least
+	return !overlap.Collide(distance, interval, falls)
 }
 
 // interval estimates the time (ms) between the filler's scrapes at its sample n.

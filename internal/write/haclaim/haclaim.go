@@ -6,23 +6,25 @@ import (
 	"context"
 
 	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
-// Judge decides which samples of series with both HA labels are stored. It is called concurrently.
+// TargetFormat is the first format in which one node judges all series of a target, and in which a replica label alone
+// makes a series one of a pair.
+const TargetFormat quorate.Format = 20
+
+// Judge decides which samples of series with a replica label are stored. It is called concurrently.
 type Judge interface {
-	// Deduplicates reports whether a tenant's options are in effect. If they are not, series keep
-	// their replica label, and all samples are stored.
-	Deduplicates(options limits.Pairs) bool
-	// Decide judges the samples that are Undecided. Some stay so while another server's samples of
-	// their time are being stored. The caller stores the decided ones, and then calls Decide again.
-	// After an error, the sender must repeat its request.
+	// Format returns the cluster's format, which all nodes support.
+	Format() quorate.Format
+	// Decide sets the fates of all samples. After an error, the sender must repeat its request.
 	Decide(ctx context.Context, r *Request) error
-	// Stored notes that the samples with the fate Store are stored.
-	Stored(r *Request)
+	// Stored notes that the samples with the fate Store are stored, except in series that are Rejected.
+	Stored(ctx context.Context, r *Request)
 }
 
-// Request has the series with both HA labels of a write request, or of one part of a large one.
+// Request has the series with a replica label of a write request, or of one part of a large one.
 type Request struct {
 	Tenant  quorate.TenantID
 	Options limits.Pairs
@@ -31,16 +33,14 @@ type Request struct {
 	Series []Series
 	// LabelsOf returns the canonical labels under which the series at a Position is stored. Most are judged without them.
 	LabelsOf func(position int) ([]byte, error)
-	// ID is random. Round counts the earlier calls of Decide, whose writes have ended.
-	ID, Round uint64
 }
 
 // Series is what one server has sent of one series.
 type Series struct {
-	// Position is its place in the write request, and Hash the wire.ShardHash of its labels.
+	// Position is its place in the write request, and Hash the result of the function Hash.
 	Position int
 	Hash     uint64
-	// Cluster and Replica are the values of the HA labels. Up means that the metric is up.
+	// Cluster names its pair in elections, and Replica its server. Up means that the metric is up.
 	Cluster, Replica string
 	Up               bool
 	// Samples are ordered by time, and at most MaxDistance apart. There may be none beside exemplars.
@@ -51,13 +51,15 @@ type Series struct {
 	// Rescued is set by Decide: earlier samples of a standby that fill the owner's silence. They are
 	// to be stored as well.
 	Rescued []Sample
+	// Rejected is set for Stored if a limit has rejected the series.
+	Rejected bool
 }
 
 // MaxDistance (ms) is the distance from which samples need a Series of their own. Otherwise, one sample
 // with a wrong time would make a request read the whole history of its series.
 const MaxDistance = 6 * 3600 * 1000
 
-// Sample is a float, or else an encoded histogram. Times are in ms, and a Start of 0 means none.
+// Sample is a float, or else an encoded histogram with its count as Value. Times are in ms, and a Start of 0 means none.
 type Sample struct {
 	Time, Start int64
 	Value       float64
@@ -65,6 +67,19 @@ type Sample struct {
 	// Stale means that it is a staleness marker.
 	Stale bool
 	Fate  Fate
+}
+
+// AddSeries adds a series with some samples to a write request.
+func AddSeries(out *wire.WriteRequest, key wire.SeriesKey, samples []Sample) {
+	for _, x := range samples {
+		if x.Histogram != nil {
+			out.Histograms = append(out.Histograms, wire.RequestHistogram{Timestamp: x.Time, StartTimestamp: x.Start, Encoded: x.Histogram})
+			continue
+		}
+		out.Timestamps, out.Values = append(out.Timestamps, x.Time), append(out.Values, x.Value)
+		out.StartTimestamps = append(out.StartTimestamps, x.Start)
+	}
+	out.Series = append(out.Series, wire.RequestSeries{Key: key, FloatEnd: uint32(len(out.Timestamps)), HistogramEnd: uint32(len(out.Histograms))})
 }
 
 // Fate is what happens to a sample.

@@ -3,13 +3,13 @@ package hatracker
 import (
 	"context"
 	"iter"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/write/haclaim"
+	"github.com/quorate/quorate/internal/write/overlap"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/controller"
 )
@@ -20,13 +20,9 @@ const (
 	// proposeTimeout limits how long a request waits for the answer to a proposal.
 	proposeTimeout = time.Second
 	// proposeEvery is the pause between two proposals of a successor.
-	proposeEvery = time.Second
+	proposeEvery = 3 * time.Second
 	// pauseAfterTimeout is the pause of all proposals after one without an answer.
 	pauseAfterTimeout = 10 * time.Second
-	// longSilence is the silence of the elected server after which any other one is elected. By then, there may be no
-	// series left to take over. askEvery is the pause between two such proposals.
-	longSilence = time.Duration(lookBack) * time.Millisecond
-	askEvery    = 5 * time.Minute
 )
 
 // elections is what this node knows about the elected servers.
@@ -46,25 +42,18 @@ type roundKey struct {
 type round struct {
 	tenant  quorate.TenantID
 	cluster string
-	// stored and early are the last spans that this node has stored of the elected server. Early samples are more
-	// than the failover time ahead of the clock. grown is when either last grew, or zero.
-	stored, early controller.SampleSpan
-	grown         time.Time
-
-	// successor has taken a series over. It is proposed from the time next on until the time until, and the
-	// metadata leader agrees if no node has stored newer samples of the elected server for the duration silence.
-	successor   string
-	silence     time.Duration
-	next, until time.Time
-	// asked is when this node last proposed a server because of a long silence, or zero.
-	asked time.Time
+	// newest is the newest sample that this node has stored of the elected server, at the time grown. That may be zero.
+	newest int64
+	grown  time.Time
+	// proposed is when this node last proposed a successor.
+	proposed time.Time
 }
 
 // roundLocked returns the current round of an election.
 func (e *elections) roundLocked(election *clusterstate.Election) *round {
 	key := roundKey{election.ID, election.Round}
 	if e.rounds[key] == nil {
-		e.rounds[key] = &round{tenant: election.Tenant, cluster: election.Group}
+		e.rounds[key] = &round{tenant: election.Tenant, cluster: election.Group, newest: never}
 	}
 	return e.rounds[key]
 }
@@ -111,7 +100,8 @@ func (t *Tracker) electFirst(ctx context.Context, r *haclaim.Request) {
 	}
 }
 
-// electSuccessors proposes the servers of a request that may replace the elected ones. q has the answers.
+// electSuccessors proposes the servers of a request whose samples are stored. The metadata leader agrees if no
+// node stores those of the elected ones. q has the answers.
 func (t *Tracker) electSuccessors(ctx context.Context, r *haclaim.Request, q *question) {
 	m, claims := t.meta.Map(), q.claims
 	for run := range serversOf(r) {
@@ -121,37 +111,27 @@ func (t *Tracker) electSuccessors(ctx context.Context, r *haclaim.Request, q *qu
 		}
 		claims = claims[len(run):]
 		election := m.Election(r.Tenant, run[0].Cluster)
-		if election == nil || election.Current().Replica == run[0].Replica {
+		if silence == 0 || election == nil || election.Current().Replica == run[0].Replica {
 			continue
 		}
 		command := t.command(r, &run[0])
-		command.Round = election.Round
-		var due bool
-		if command.Failover, due = t.elections.nominate(election, command.Replica, time.Duration(silence)*time.Millisecond, t.now()); due {
+		command.Round, command.Failover = election.Round, time.Duration(silence)*time.Millisecond
+		if t.elections.isDue(election, command.Failover, t.now()) {
 			t.propose(ctx, command)
 		}
 	}
 }
 
-// nominate reports whether a server is to be proposed now, and after which silence. A silence above 0 makes it the successor.
-func (e *elections) nominate(election *clusterstate.Election, replica string, silence time.Duration, now time.Time) (_ time.Duration, due bool) {
+// isDue reports whether a successor is to be proposed now, and notes that.
+func (e *elections) isDue(election *clusterstate.Election, silence time.Duration, now time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.roundLocked(election)
-	if silence > 0 {
-		// The silence of the whole server begins with the last of its series, and a new metadata leader starts to count anew.
-		r.successor, r.silence, r.until = replica, silence, now.Add(4*silence)
+	if now.Sub(r.grown) < silence || now.Sub(r.proposed) < proposeEvery {
+		return false
 	}
-	succeeds := r.successor == replica && !now.After(r.until)
-	switch {
-	case succeeds && !now.Before(r.next):
-		r.next = now.Add(proposeEvery)
-		return r.silence, true
-	case now.Sub(r.grown) >= longSilence && now.Sub(r.asked) >= askEvery:
-		r.asked = now
-		return longSilence, true
-	}
-	return 0, false
+	r.proposed = now
+	return true
 }
 
 func (t *Tracker) command(r *haclaim.Request, s *haclaim.Series) clusterstate.Elect {
@@ -181,67 +161,51 @@ func (t *Tracker) propose(ctx context.Context, command clusterstate.Elect) {
 	}
 }
 
-// Stored implements haclaim.Judge. It notes how far the elected servers have come.
-func (t *Tracker) Stored(r *haclaim.Request) {
-	if r.Import {
-		return
-	}
-	m, now, timing := t.meta.Map(), t.now(), timingOf(r)
-	gap := time.Duration(timing.patience(0)) * time.Millisecond
+// noteProgress notes how far the elected servers have come.
+func (t *Tracker) noteProgress(r *haclaim.Request) {
+	m, now := t.meta.Map(), t.now()
 	for run := range serversOf(r) {
 		election := m.Election(r.Tenant, run[0].Cluster)
 		if election == nil || election.Current().Replica != run[0].Replica {
 			continue
 		}
-		stored, early := newestOf(run, now.UnixMilli()+int64(timing))
+		newest := newestOf(run, now.UnixMilli()+overlap.ClockSkew)
 		t.elections.mu.Lock()
-		round := t.elections.roundLocked(election)
-		if stored.Last() > round.stored.Last() || early.Last() > round.early.Last() {
-			round.stored, round.early, round.grown = round.stored.Join(stored, gap), round.early.Join(early, gap), now
+		if round := t.elections.roundLocked(election); newest > round.newest {
+			round.newest, round.grown = newest, now
 		}
 		t.elections.mu.Unlock()
 	}
 }
 
-// newestOf returns the times of the newest stored samples up to a horizon (ms), and after it.
-func newestOf(run []haclaim.Series, horizon int64) (stored, early controller.SampleSpan) {
+// newestOf returns the time of the newest stored sample up to a horizon, or never.
+func newestOf(run []haclaim.Series, horizon int64) int64 {
+	newest := never
 	for i := range run {
 		for j := range run[i].Samples {
-			x, newest := &run[i].Samples[j], &stored
-			if x.Time > horizon {
-				newest = &early
-			}
-			if x.Fate == haclaim.Store && x.Time > newest.Last() && x.Time < math.MaxInt64 {
-				*newest = controller.SampleSpan{Start: x.Time, End: x.Time + 1}
+			if x := &run[i].Samples[j]; x.Fate == haclaim.Store && x.Time <= horizon {
+				newest = max(newest, x.Time)
 			}
 		}
 	}
-	return stored, early
+	return newest
 }
 
 // Report adds to a heartbeat what this node has stored of elected servers.
 func (t *Tracker) Report(beat controller.Heartbeat) controller.Heartbeat {
 	now := t.now()
-	beat.Watched = now.Sub(t.started)
 	t.elections.mu.Lock()
 	defer t.elections.mu.Unlock()
 	m := t.meta.Map() // under the lock, so that it is not older than any round
 	for key, r := range t.elections.rounds {
+		election := m.Election(r.tenant, r.cluster)
 		switch {
-		case !matters(m.Election(r.tenant, r.cluster), key):
+		case election == nil, election.ID != key.election, election.Round > key.number:
 			delete(t.elections.rounds, key)
 		case !r.grown.IsZero():
-			beat.Pairs = append(beat.Pairs, controller.PairBeat{
-				Election: key.election, Round: key.number, Age: now.Sub(r.grown), Newest: r.stored.Last(), Stored: r.stored, Early: r.early,
-			})
+			beat.Pairs = append(beat.Pairs, controller.PairBeat{Election: key.election, Round: key.number, Age: now.Sub(r.grown), Newest: r.newest})
 		}
 	}
 	slices.SortFunc(beat.Pairs, controller.PairBeat.Compare)
 	return beat
-}
-
-// matters reports whether anybody needs to know about a round: the current one, and the
-// one before while the current one is pending.
-func matters(e *clusterstate.Election, r roundKey) bool {
-	return e != nil && e.ID == r.election && (r.number >= e.Round || r.number+1 == e.Round && e.Pending)
 }

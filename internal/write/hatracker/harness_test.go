@@ -3,24 +3,29 @@ package hatracker
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/storage/remote"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/model/wire"
+	"github.com/quorate/quorate/internal/read/lookup"
 	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/testing/testpromql"
 	"github.com/quorate/quorate/internal/write/haclaim"
 	"github.com/quorate/quorate/metasvc"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 	"github.com/quorate/quorate/metasvc/metatest"
+	"github.com/quorate/quorate/tsdbshard/chunk"
 )
 
 const (
@@ -35,28 +40,32 @@ const (
 type site struct {
 	*Tracker
 
-	t      *testing.T
+	t      testing.TB
 	leader *metatest.Leader
 	config Config
 	now    int64
-	// stored has the server of each sample, by metric and time.
-	stored map[string]map[int64]string
+	// stored has the samples of each series, which are named like "metric" or "metric@instance".
+	stored map[string]map[int64]storedSample
 	// reads counts the queriers. unreadable is their error.
 	reads      int
 	unreadable error
 }
 
-func newSite(t *testing.T) *site { return newSiteOf(t, quorate.NewestFormat) }
+// storedSample has the first letter of its server, in upper case for a marker.
+type storedSample struct {
+	server string
+	value  float64
+}
 
-func newSiteOf(t *testing.T, format quorate.Format) *site {
+func newSite(t testing.TB) *site {
 	t.Helper()
-	s := &site{t: t, leader: metatest.NewClusterIn(t, format), stored: make(map[string]map[int64]string)}
+	s := &site{t: t, leader: metatest.NewClusterIn(t, quorate.NewestFormat), stored: make(map[string]map[int64]storedSample)}
 	s.leader.Must(t, clusterstate.CreateTenant{Name: "acme", Policy: 1})
 	client, err := metasvc.OpenClient(t.Context(), metasvc.ClientConfig{StateMachine: s.leader.Machine, Leader: s.leader})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, client.Close()) })
 	require.NoError(t, client.ConfirmMap(t.Context()))
-	s.config = Config{Metadata: agreeing{router.ClientMeta{Client: client}}, Querier: s.querier, Now: func() time.Time { return time.UnixMilli(origin + s.now) }}
+	s.config = Config{Metadata: agreeing{router.ClientMeta{Client: client}}, Querier: s.querier, Append: s.append, Now: func() time.Time { return time.UnixMilli(origin + s.now) }}
 	s.restart()
 	return s
 }
@@ -76,21 +85,38 @@ func (s *site) restart() {
 	require.NoError(s.t, err)
 }
 
+// labelsOf returns the labels of a series with a name such as "metric@instance", to which further pairs may be added with commas.
+func labelsOf(series string) labels.Labels {
+	words := strings.Split(series, ",")
+	metric, instance, _ := strings.Cut(words[0], "@")
+	return labels.NewBuilder(labels.FromStrings(words[1:]...)).Set(labels.MetricName, metric).Set("instance", instance).Set("cluster", "eu").Labels()
+}
+
 func (s *site) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
 	s.reads++
-	var all []*prompb.TimeSeries
-	for metric := range s.stored {
-		series := &prompb.TimeSeries{Labels: []prompb.Label{{Name: labels.MetricName, Value: metric}}}
-		for _, t := range s.times(metric) {
+	var all []testpromql.Series
+	for name := range s.stored {
+		series := testpromql.Series{Metric: labelsOf(name)}
+		for _, t := range s.times(name) {
 			if mint <= origin+t && origin+t <= maxt {
-				series.Samples = append(series.Samples, prompb.Sample{Timestamp: origin + t})
+				series.Samples = append(series.Samples, chunk.Sample{T: origin + t, V: s.stored[name][t].value})
 			}
 		}
 		all = append(all, series)
 	}
-	return &storage.MockQuerier{SelectMockFunction: func(bool, *storage.SelectHints, ...*labels.Matcher) storage.SeriesSet {
-		return remote.FromQueryResult(false, &prompb.QueryResult{Timeseries: all})
-	}}, s.unreadable
+	q, _ := testpromql.NewStore(all).Querier(mint, maxt)
+	return q, s.unreadable
+}
+
+func (s *site) append(_ context.Context, _ quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
+	for i := range in.Series {
+		canonical, _ := in.Labels.CanonicalLabels(nil, i)
+		from, to := in.RowsOf(i)
+		for at := from.FloatEnd; at < to.FloatEnd; at++ {
+			s.put(canonical, haclaim.Sample{Time: in.Timestamps[at], Start: in.StartTimestamps[at], Value: in.Values[at]})
+		}
+	}
+	return wire.WriteResult{}, nil
 }
 
 func (s *site) times(metric string) []int64 { return slices.Sorted(maps.Keys(s.stored[metric])) }
@@ -98,22 +124,26 @@ func (s *site) times(metric string) []int64 { return slices.Sorted(maps.Keys(s.s
 // servers returns the server of each stored sample of a metric, in the order of their times.
 func (s *site) servers(metric string) (names string) {
 	for _, t := range s.times(metric) {
-		names += s.stored[metric][t]
+		names += s.stored[metric][t].server
 	}
 	return names
 }
 
 func (s *site) elected() string { return electedOf(s.meta.Map(), 1, "eu") }
 
-// requestOf returns a server's request with samples of one metric. Their value tells the server.
+// names has the names of the series of requestOf by their canonical labels.
+var names sync.Map
+
+// requestOf returns a server's request with samples of one series. Their start time tells the server.
 func requestOf(server, metric string, times ...int64) *haclaim.Request {
-	stored := wire.AppendLabel(nil, labels.MetricName, metric)
-	series := haclaim.Series{Hash: wire.ShardHash(1, stored), Cluster: "eu", Replica: server}
+	r, stored := &haclaim.Request{Tenant: 1, Options: limits.Defaults().Pairs}, lookup.Canonical(labelsOf(metric))
+	names.Store(string(stored), metric)
+	series := haclaim.Series{Hash: haclaim.Hash(1, stored, &r.Options), Cluster: "eu", Replica: server}
 	for _, t := range times {
-		series.Samples = append(series.Samples, haclaim.Sample{Time: origin + t, Value: float64(server[0])})
+		series.Samples = append(series.Samples, haclaim.Sample{Time: origin + t, Start: int64(server[0]), Value: 1})
 	}
-	labelsOf := func(int) ([]byte, error) { return stored, nil }
-	return &haclaim.Request{Tenant: 1, Options: limits.Defaults().Pairs, Series: []haclaim.Series{series}, LabelsOf: labelsOf}
+	r.Series, r.LabelsOf = []haclaim.Series{series}, func(int) ([]byte, error) { return stored, nil }
+	return r
 }
 
 // decide has a request judged, and stores nothing.
@@ -128,28 +158,44 @@ func (s *site) write(r *haclaim.Request) haclaim.Fate {
 	s.t.Helper()
 	series := &s.decide(r).Series[0]
 	stored, _ := r.LabelsOf(0)
-	it := wire.IterLabels(stored)
-	it.Next()
 	for _, x := range series.Rescued {
-		s.put(string(it.Value()), x.Time-origin, string(rune(x.Value)))
+		s.put(stored, x)
 	}
 	for _, x := range series.Samples {
 		if x.Fate == haclaim.Store {
-			s.put(string(it.Value()), x.Time-origin, series.Replica)
+			s.put(stored, x)
 		}
 	}
-	s.Stored(r)
+	s.Stored(s.t.Context(), r)
 	return series.Samples[len(series.Samples)-1].Fate
 }
 
 // put stores a sample. The first one of a time stays.
-func (s *site) put(metric string, t int64, server string) {
+func (s *site) put(canonical []byte, x haclaim.Sample) {
+	name, _ := names.Load(string(canonical))
+	metric, sample := name.(string), storedSample{string(rune(x.Start)), x.Value}
+	if value.IsStaleNaN(x.Value) {
+		sample.server = strings.ToUpper(sample.server)
+	}
 	if s.stored[metric] == nil {
-		s.stored[metric] = make(map[int64]string)
+		s.stored[metric] = make(map[int64]storedSample)
 	}
-	if s.stored[metric][t] == "" {
-		s.stored[metric][t] = server
+	if _, known := s.stored[metric][x.Time-origin]; !known {
+		s.stored[metric][x.Time-origin] = sample
 	}
+}
+
+// stale is the value of a marker.
+var stale = math.Float64frombits(value.StaleNaN)
+
+// send moves the clock to a time, and writes a server's sample of that time with a value.
+func (s *site) send(server, metric string, t int64, v float64) {
+	s.t.Helper()
+	s.now = max(s.now, t)
+	r := requestOf(server, metric, t)
+	r.Series[0].Samples[0].Value, r.Series[0].Samples[0].Stale = v, value.IsStaleNaN(v)
+	s.write(r)
+	s.Sweep(s.t.Context())
 }
 
 // scrape moves the clock to a time, and writes a server's sample of that time.

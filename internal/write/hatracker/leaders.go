@@ -9,39 +9,71 @@ import (
 	"github.com/quorate/quorate/internal/cluster/retry"
 	"github.com/quorate/quorate/internal/cluster/router"
 	"github.com/quorate/quorate/internal/model/nodeproto"
+	"github.com/quorate/quorate/internal/write/haclaim"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
 // aloneTerm is the term of a node that judges without leading a set.
 const aloneTerm = 1
 
-// ask has the claims of a question judged, each by the leader of the set that takes the current samples of its series.
-// It does not matter how old the claim's samples are: a series needs one judge, and that leader is always there.
+// ask has the claims of a question judged, each by the leader of one set of the current bucket. It does
+// not matter how old the claim's samples are: a target needs one judge, and that leader is always there.
 func (t *Tracker) ask(ctx context.Context, q *question) error {
+	if len(q.claims) == 0 {
+		return nil
+	}
 	return retry.Do(ctx, func(ctx context.Context) error {
-		tenant, m, err := t.meta.TenantMap(ctx, q.tenant)
-		if err != nil {
+		bucket, err := t.judges(ctx, q.tenant)
+		switch {
+		case err != nil:
 			return err
-		}
-		if len(m.Nodes()) == 1 { // its table stays valid when the day changes
+		case bucket == nil:
 			return t.answer(ctx, q, aloneTerm)
-		}
-		now := t.now().UnixMilli()
-		bucket := m.Bucket(tenant.PolicyAt(now), now)
-		if bucket == nil || bucket.State != clusterstate.BucketOpen {
-			if bucket, err = t.meta.EnsureBucket(ctx, tenant.PolicyAt(now), now); err != nil {
-				return err
-			}
 		}
 		return t.askSets(ctx, q, bucket)
 	})
+}
+
+// judges returns the bucket whose leaders judge a tenant's series. It is nil in a cluster
+// of one node, whose table stays valid when the day changes.
+func (t *Tracker) judges(ctx context.Context, id quorate.TenantID) (*clusterstate.Bucket, error) {
+	tenant, m, err := t.meta.TenantMap(ctx, id)
+	if err != nil || len(m.Nodes()) == 1 {
+		return nil, err
+	}
+	now := t.now().UnixMilli()
+	if bucket := m.Bucket(tenant.PolicyAt(now), now); bucket != nil && bucket.State == clusterstate.BucketOpen {
+		return bucket, nil
+	}
+	return t.meta.EnsureBucket(ctx, tenant.PolicyAt(now), now)
+}
+
+// stillJudges reports whether this node judges the series of an account, and whether it can know that.
+func (t *Tracker) stillJudges(ctx context.Context, a *account) (judges, known bool) {
+	if a.byTarget != (t.Format() >= haclaim.TargetFormat) {
+		return false, true
+	}
+	bucket, err := t.judges(ctx, a.tenant)
+	if err != nil || bucket == nil {
+		return err == nil && a.term == aloneTerm, err == nil
+	}
+	set := bucket.Writable(haclaim.ShardOf(a.anyHash, len(bucket.Sets), a.byTarget))
+	if set == nil {
+		return false, false
+	}
+	replica, err := t.replicas.Get(set.ID)
+	if err != nil {
+		return false, true
+	}
+	term, err := termOf(ctx, replica)
+	return err == nil && term == a.term, err == nil
 }
 
 // askSets divides a question among the sets of a bucket, and asks them in parallel.
 func (t *Tracker) askSets(ctx context.Context, q *question, bucket *clusterstate.Bucket) error {
 	shards := make([][]int, len(bucket.Sets))
 	for i := range q.claims {
-		shard := q.claims[i].hash % uint64(len(shards))
+		shard := haclaim.ShardOf(q.claims[i].hash, len(shards), q.byTarget)
 		shards[shard] = append(shards[shard], i)
 	}
 	errs := make([]error, len(shards))
@@ -86,9 +118,6 @@ func (t *Tracker) askSet(ctx context.Context, q *question, set quorate.ReplicaSe
 		return err
 	}
 	answer, _, err := t.router.Forward(ctx, nodeproto.MethodSetDeduplicate, router.SetRequest{Set: set, Command: q.encode()}, err)
-	if nodeproto.LacksMethod(err) && t.isMixed() {
-		return t.answer(ctx, q, aloneTerm)
-	}
 	if err != nil {
 		return err
 	}
@@ -124,5 +153,12 @@ func termOf(ctx context.Context, replica *replicas.Replica) (uint64, error) {
 
 // answer judges a question on this node.
 func (t *Tracker) answer(ctx context.Context, q *question, term uint64) error {
-	return t.table.answer(ctx, &hearing{question: q, now: t.now().UnixMilli(), term: term, mixed: t.isMixed()})
+	if len(q.claims) == 0 {
+		return nil
+	}
+	a, full := t.table.accountOf(q, term)
+	defer t.table.leave(a, false)
+	err := t.table.answer(ctx, q, &hearing{account: a, timing: q.timing, now: t.now().UnixMilli(), imported: q.imported, noMemory: full})
+	t.storeDue(ctx, a, false)
+	return err
 }

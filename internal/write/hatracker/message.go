@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
@@ -28,13 +29,17 @@ func flags(conditions ...bool) (b byte) {
 func (q *question) encode() []byte {
 	const usualClaimBytes = 32
 	b := make([]byte, 0, usualClaimBytes*(1+len(q.claims)))
-	b = append(binary.AppendUvarint(binary.AppendUvarint(b, uint64(q.tenant)), uint64(q.timing)), flags(q.imported))
-	b = binary.AppendUvarint(binary.AppendUvarint(b, q.request), q.round)
+	b = append(binary.AppendUvarint(binary.AppendUvarint(b, uint64(q.tenant)), uint64(q.timing)), flags(q.imported, q.rejected, q.byTarget))
+	if q.byTarget {
+		b = cursor.AppendBytes(b, q.clusterLabel)
+	} else {
+		b = append(b, 0, 0)
+	}
 	b = binary.AppendUvarint(b, uint64(len(q.claims)))
 	for i := range q.claims {
 		c := &q.claims[i]
 		repeats := i > 0 && c.replica == q.claims[i-1].replica
-		b = append(binary.AppendUvarint(b, c.hash), flags(c.elected, c.preferred, repeats))
+		b = append(binary.AppendUvarint(b, c.hash), flags(c.preferred, c.preferred, repeats))
 		if !repeats {
 			b = cursor.AppendBytes(b, c.replica.Value())
 		}
@@ -46,7 +51,16 @@ func (q *question) encode() []byte {
 // readQuestion decodes a question, which aliases b. It is valid until the call of giveBack.
 func readQuestion(b []byte) (_ *question, giveBack func(), _ error) {
 	in := cursor.Cursor{B: b}
-	q := &question{tenant: quorate.TenantID(in.Uvarint()), timing: timing(in.Uvarint()), imported: in.U8()&1 != 0, request: in.Uvarint(), round: in.Uvarint()}
+	q := &question{tenant: quorate.TenantID(in.Uvarint()), timing: timing(in.Uvarint())}
+	kind := in.U8()
+	q.imported, q.rejected, q.byTarget = kind&1 != 0, kind&2 != 0, kind&4 != 0
+	if q.byTarget {
+		q.clusterLabel = in.String()
+	} else {
+		q.clusterLabel = limits.Defaults().Pairs.ClusterLabel
+		in.Uvarint()
+		in.Uvarint()
+	}
 	const leastClaimBytes = 4
 	q.claims, giveBack = borrowClaims(in.Count(leastClaimBytes))
 	replica, samples := unique.Make(""), make([]haclaim.Sample, 0, len(q.claims))
@@ -55,7 +69,7 @@ func readQuestion(b []byte) (_ *question, giveBack func(), _ error) {
 		if bits&4 == 0 {
 			replica = unique.Make(in.String())
 		}
-		c := claim{hash: hash, replica: replica, elected: bits&1 != 0, preferred: bits&2 != 0}
+		c := claim{hash: hash, replica: replica, preferred: bits&2 != 0}
 		if labels := in.Bytes(); len(labels) > 0 {
 			c.labels = labels
 		}

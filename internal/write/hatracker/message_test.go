@@ -11,8 +11,8 @@ import (
 
 func exampleQuestion() *question {
 	a, b := unique.Make("a"), unique.Make("b")
-	return &question{tenant: 7, timing: 30_000, imported: true, request: 1 << 60, round: 2, claims: []claim{
-		{hash: 1 << 63, labels: []byte("labels"), replica: a, elected: true, preferred: true, samples: []haclaim.Sample{{Time: -5, Start: 3, Value: 0.5}}},
+	return &question{tenant: 7, timing: 30_000, imported: true, byTarget: true, clusterLabel: "cluster", claims: []claim{
+		{hash: 1 << 63, labels: []byte("labels"), replica: a, preferred: true, samples: []haclaim.Sample{{Time: -5, Start: 3, Value: 0.5}}},
 		{hash: 2, replica: a, preferred: true, samples: []haclaim.Sample{{Time: origin, Histogram: []byte{1, 2}}, {Time: origin + 1, Stale: true}}},
 		{hash: 3, replica: b},
 	}}

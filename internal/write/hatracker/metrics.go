@@ -19,7 +19,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		elections: set.Counter("quorate_pairs_elections_total", "Replicas of HA clusters that were elected because their samples arrived at this node."),
 		deferred: set.Counter("quorate_pairs_deferred_requests_total",
 			"Write requests that were answered with 503 because HA deduplication could not reach a set's leader, or could not read the stored samples."),
-		rescued: set.Counter("quorate_pairs_rescued_samples_total", "Samples of standbys that were kept, and are stored because the owner of their series has sent none for that time."),
+		rescued: set.Counter("quorate_pairs_rescued_samples_total", "Samples of standbys that were held, and are stored because the owner of their series has sent none for that time."),
 	}
 	return m, instruments.Register(reg, *set...)
 }

@@ -1,349 +1,425 @@
 package hatracker
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
-	"unique"
 
 	"github.com/quorate/quorate/internal/write/haclaim"
+	"github.com/quorate/quorate/internal/write/overlap"
 )
 
-// name is a value of the replica label.
-type name = unique.Handle[string]
-
-// maxSenders limits the servers that a series remembers.
-const maxSenders = 4
-
-// series is what the judging node knows about a series. Times are sample times in ms.
+// series is what the judge knows about a series.
 type series struct {
-	listing
-
-	// owner is the server whose samples are stored. It is zero if only the storage is known.
-	// preferred means that it is the elected one.
-	owner     name
-	preferred bool
-	// last is the newest sample that is stored or being stored, and step the owner's. ended means that
-	// the last sample is a staleness marker, and regular that the storage has shown the rhythm of a scraper.
-	last, step     int64
-	ended, regular bool
-	// from is the start of the owner's current run of samples, which has no gap. It is after last
-	// until the run has begun. From ownFrom on, the series has no other server's samples.
-	from, ownFrom int64
-	// settled is the time from which the elected server may take the series from its owner.
-	settled int64
-	// senders start in pair, so that a judgement touches little memory.
+	hash   uint64
+	target *target
+	// runs have its stored samples, and those that are being stored, in order of time.
+	runs    []run
 	senders []sender
-	pair    [2]sender
+	step    int64
+	trend   trend
+	// up is its metric. report means that Prometheus writes it for failed scrapes too.
+	up, report bool
+	// resumed means that its stored server was still its source when it was read.
+	resumed bool
+	// forgotten means that it has left the table, as it does at the time expires of the node's clock.
+	forgotten bool
+	expires   int64
+	// labels are kept while it holds samples that no request may release.
+	labels []byte
+	rescue *rescue
 
-	// term is the leadership in which the storage was read, or 0. expires is a time of the node's clock.
-	term    uint64
-	expires int64
-	rescue  *rescue
-	fill    *fill
+	// runs start here, so that a judgement touches little memory.
+	oneRun [1]run
 }
 
-// sender is a server that sends a series.
-type sender struct {
-	name name
-	// distance is that of its last two samples. step grows only after two long ones, since one is an outage.
-	last, distance, step int64
-	// kept are its dropped samples that are newer than the last stored one.
-	kept []haclaim.Sample
-}
-
-// rescue has kept samples that a request is to store. They are remembered for the retry of that request.
+// rescue has held samples that a request is to store. They are remembered for the retry of that request.
 type rescue struct {
-	by name
-	// at is the sample of the request that caused it.
+	// by is nil until a request has the series.
+	by *server
+	// at is the last sample of that request.
 	at      int64
 	samples []haclaim.Sample
 }
 
-func newSeries(key uint64) *series {
-	s := &series{listing: listing{key: key}, last: never, from: never, ownFrom: never, settled: never}
-	s.senders = s.pair[:0]
-	return s
-}
+func (s *series) stepOf(me *sender) int64 { return cmp.Or(me.step, s.step, s.target.step) }
 
-// judge sets the fates of a claim's undecided samples. stored is nil unless the storage was read for them.
-// Samples that need it stay undecided.
-func (s *series) judge(c *claim, stored *stored) {
-	if r := s.rescue; r != nil && r.by == c.replica && len(c.samples) > 0 && c.samples[0].Time > r.at {
+// judge sets the fates of a claim's samples.
+func (s *series) judge(c *claim, me *sender, h *hearing) {
+	me.preferred = c.preferred
+	if r := s.rescue; r != nil && r.by == me.server && c.samples[0].Time > r.at {
 		s.rescue = nil
 	}
 	for i := range c.samples {
-		x := &c.samples[i]
-		if x.Fate != haclaim.Undecided {
+		c.samples[i].Fate = s.judgeSample(me, &c.samples[i], h)
+	}
+	s.answer(c, me, h)
+}
+
+// answer completes the answer to a claim, and has its request store the released samples.
+func (s *series) answer(c *claim, me *sender, h *hearing) {
+	s.unpark(h)
+	for _, x := range h.released {
+		if at, own := slices.BinarySearchFunc(c.samples, x.Time, compareTime); own && c.samples[at].Stale == x.Stale {
+			c.samples[at].Fate = haclaim.Store
 			continue
 		}
-		if c.isHistory(x.Time) {
-			x.Fate = s.fillGap(c, x.Time, stored)
-			continue
+		if s.rescue == nil {
+			s.rescue = new(rescue)
 		}
-		if s.isOutdated(c, x) && !s.refresh(c, x.Time, stored) {
-			break
-		}
-		x.Fate = s.judgeLive(c, x, stored)
+		*s.rescue = rescue{by: me.server, at: me.last, samples: append(s.rescue.samples, x)}
 	}
-	c.standby = s.owner != name{} && s.owner != c.replica
-	if s.rescue != nil && s.rescue.by == c.replica && len(c.samples) > 0 {
-		c.rescued = slices.Clone(s.rescue.samples)
+	h.released = h.released[:0]
+	if s.rescue != nil && s.rescue.by == me.server {
+		c.rescued = s.rescue.samples
+	}
+	if !c.preferred && c.samples[len(c.samples)-1].Fate == haclaim.Store {
+		c.silence = h.timing.patience(s.step)
+	}
+	c.standby = s.isOwnedByAnother(c.replica)
+	h.account.keepLabels(s, c.labels)
+}
+
+// park releases a server's held samples, and keeps them for the next request with the series.
+func (s *series) park(me *sender, h *hearing) {
+	others := h.released
+	h.released = nil
+	s.settle(me, me.last, h)
+	if s.rescue != nil {
+		h.released = append(h.released, s.rescue.samples...)
+	}
+	if len(h.released) > 0 {
+		s.rescue = &rescue{samples: h.released}
+	}
+	h.released = others
+}
+
+// unpark adds the parked samples to the released ones.
+func (s *series) unpark(h *hearing) {
+	if s.rescue != nil && s.rescue.by == nil {
+		h.released, s.rescue = append(s.rescue.samples, h.released...), nil
 	}
 }
 
-// isOutdated reports whether a sample's fate depends on samples that were stored without this node's knowledge.
-func (s *series) isOutdated(c *claim, x *haclaim.Sample) bool {
-	switch {
-	case s.term != c.term:
-		return true
-	case !c.mixed, c.refreshed, x.Time <= s.last:
-		return false
-	case c.preferred: // older nodes store the elected server's samples without asking, so a gap may be none
-		return x.Time-s.last > c.timing.patience(s.step)
-	}
-	return s.owner == c.replica || s.takeoverBy(c, s.note(c.replica, x), x) != none
-}
+func compareTime(x haclaim.Sample, t int64) int { return cmp.Compare(x.Time, t) }
 
-// refresh takes in the stored samples, and reports whether they were read for a sample at t.
-func (s *series) refresh(c *claim, t int64, stored *stored) bool {
-	if stored == nil || !stored.covers(t) || !stored.covers(c.now) {
-		return false
-	}
-	s.term, c.refreshed = c.term, true
-	if len(stored.times) == 0 {
-		if s.last == never {
-			s.ownFrom = stored.from
-		}
-		return true
-	}
-	newest := stored.times[len(stored.times)-1]
-	beside := c.mixed && stored.hasWithin(s.last-margin(s.step), s.last)
-	if newest <= s.last && !beside {
-		return true
-	}
-	s.owner, s.preferred, s.ended = name{}, false, false
-	s.last, s.step = max(s.last, newest), stored.lastStep()
-	s.regular = stored.regular
-	s.from, s.ownFrom = s.last+1, s.last+1
-	s.trimKept()
-	return true
-}
-
-// judgeLive returns the fate of a sample that is no history.
-func (s *series) judgeLive(c *claim, x *haclaim.Sample, stored *stored) haclaim.Fate {
-	me, t := s.note(c.replica, x), x.Time
-	switch {
-	case s.owner == c.replica && s.ownFrom <= t && t <= s.last:
-		return haclaim.Store
-	case t < s.from && t <= s.last:
-		return s.fillGap(c, t, stored)
-	case s.isEarlyCopy(c, t):
+func (s *series) judgeSample(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
+	if s.isEarlyCopy(me, x.Time, h) {
 		return haclaim.Drop
 	}
-	if s.owner != c.replica {
-		how := s.takeoverBy(c, me, x)
-		if how == none {
-			return s.keep(c, me, x)
-		}
-		s.handOver(c, me, t, how)
+	isNewest := me.note(x, h.now)
+	if isNewest && x.Stale {
+		s.settleOthers(me, h)
 	}
-	s.preferred = c.preferred
-	if t < s.from {
-		return haclaim.Drop
+	if x.Time > s.last() {
+		return s.offer(me, x, h)
 	}
-	if t > s.last {
-		s.rescueGap(c, t)
-		s.advance(c, x)
-		s.step = cmp.Or(me.step, s.step)
+	fate := s.fill(me, x, h)
+	if isNewest {
+		me.held = me.held[:0]
 	}
-	return haclaim.Store
-}
-
-// note records a server's sample, and returns the server. Noting a sample again changes nothing.
-func (s *series) note(replica name, x *haclaim.Sample) *sender {
-	i := slices.IndexFunc(s.senders, func(other sender) bool { return other.name == replica })
-	if i < 0 {
-		if len(s.senders) == maxSenders {
-			oldest := slices.MinFunc(s.senders, func(a, b sender) int { return cmp.Compare(a.last, b.last) })
-			s.senders = slices.DeleteFunc(s.senders, func(other sender) bool { return other.name == oldest.name })
-		}
-		i, s.senders = len(s.senders), append(s.senders, sender{name: replica, last: never})
+	if isNewest && x.Stale && !s.tail().marked {
+		me.hold(x)
 	}
-	me := &s.senders[i]
-	if x.Time > me.last && me.last != never && !x.Stale {
-		distance := x.Time - me.last
-		me.distance, me.step = distance, min(distance, cmp.Or(me.distance, distance))
-	}
-	me.last = max(me.last, x.Time)
-	return me
+	return fate
 }
 
 // isEarlyCopy reports whether a sample is far ahead of the clock, while another server sends the series on time.
-func (s *series) isEarlyCopy(c *claim, t int64) bool {
-	horizon := c.now + int64(c.timing)
-	return t > horizon && slices.ContainsFunc(s.senders, func(other sender) bool {
-		return other.name != c.replica && other.last <= horizon && c.now-other.last <= c.timing.patience(other.step)
+func (s *series) isEarlyCopy(me *sender, t int64, h *hearing) bool {
+	latest := h.now + overlap.ClockSkew + h.timing.delay()
+	return t > latest && slices.ContainsFunc(s.senders, func(other sender) bool {
+		return other.server != me.server && other.last <= latest && h.now-other.last <= h.timing.horizon(other.step)
 	})
 }
 
-// takeover is the reason for which a server becomes the owner of a series.
-type takeover uint8
-
-const (
-	none takeover = iota
-	// first: nothing is stored of the series.
-	first
-	// presumed: the owner is unknown, and the server is the elected one.
-	presumed
-	// resumed: the owner is unknown, and the sample continues the stored ones.
-	resumed
-	// released: the owner has marked the series as stale.
-	released
-	// overdue: the owner has missed its scrapes for too long.
-	overdue
-	// outranked: both send the series, and the server is preferred to its owner.
-	outranked
-)
-
-// takeoverBy tells whether a sample makes a server the owner.
-func (s *series) takeoverBy(c *claim, me *sender, x *haclaim.Sample) takeover {
-	distance, unknown := x.Time-s.last, s.owner == name{}
-	switch {
-	case s.last == never:
-		return first
-	case unknown && c.preferred:
-		return presumed
-	case unknown && keepsOffset(distance, s.step):
-		return resumed
-	case s.ended && distance > 0 && !x.Stale:
-		return released
-	case distance > c.timing.patience(cmp.Or(me.step, s.step)):
-		return overdue
-	case c.noMemory && distance > 0 && c.now-x.Time > c.timing.patience(cmp.Or(me.step, s.step)): // a deferred server sends no later samples
-		return overdue
-	case !unknown && !x.Stale && s.isOutrankedBy(c, me, x.Time):
-		return outranked
+// offer returns the fate of a sample that is later than all stored ones. One that is held counts as dropped.
+func (s *series) offer(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
+	if x.Stale && s.isEndedByAnother(me) {
+		me.held = me.held[:0]
+		return haclaim.Drop
 	}
-	return none
+	clock := h.clockAt(x.Time)
+	s.settle(me, clock, h)
+	if len(me.held) == 0 {
+		if fate := s.decide(me, x, clock, h); fate != haclaim.Undecided {
+			return fate
+		}
+	}
+	if h.noMemory && len(me.held) >= max(cap(me.held), 1) { // a failover needs one
+		return haclaim.Defer
+	}
+	me.hold(x)
+	return haclaim.Drop
 }
 
-// isOutrankedBy reports whether a server gets a series although its owner sends it.
-func (s *series) isOutrankedBy(c *claim, me *sender, t int64) bool {
-	lags, slower := s.last-t > c.timing.delay(), me.step > c.timing.patience(s.step)
-	switch {
-	case t < s.settled, lags, slower:
-		return false
-	case c.preferred:
-		return !s.preferred || c.elected
+// clockAt returns the clock of a server that sends a sample. One that is deferred sends no later samples.
+func (h *hearing) clockAt(t int64) int64 {
+	if h.noMemory {
+		return max(t, h.now)
 	}
-	// Without an elected server, two first scrapes that arrive together would split their target.
-	return !s.preferred && s.settled == never && t-s.from < c.timing.delay() && c.replica.Value() < s.owner.Value()
+	return t
 }
 
-// handOver makes a server the owner because of its sample at t, and rescues the samples that were kept of it.
-func (s *series) handOver(c *claim, me *sender, t int64, how takeover) {
-	step := cmp.Or(me.step, s.step)
-	if how == presumed || how == resumed { // this node may have seen only some of the server's samples
-		step = cmp.Or(s.step, me.step)
-	}
-	s.from = s.last + margin(step)
-	mayBeOwn := s.owner == name{} && !s.regular // irregular times do not show whose the stored samples are
-	if how == released || mayBeOwn {
-		s.from = s.last + 1
-	}
-	if how != first {
-		s.ownFrom = s.from
-	}
-	if how == resumed || how == released || how == overdue {
-		s.settled = t + c.timing.tenure()
-	}
-	if how == overdue && step > 0 && (s.preferred || s.owner == name{}) {
-		c.silence = c.timing.patience(step)
-	}
-	s.owner, s.step = c.replica, step
-	s.rescueKept(c, me, t, func(at int64) bool { return s.from <= at && at < t })
+func (s *series) isEndedByAnother(me *sender) bool {
+	tail := s.tail()
+	return tail != nil && tail.marked && tail.by != me.server
 }
 
-// rescueGap rescues a standby's samples if the owner's next one, at t, comes after a gap.
-func (s *series) rescueGap(c *claim, t int64) {
-	if t-s.last <= c.timing.patience(s.step) {
-		return
-	}
-	for i := range s.senders {
-		other := &s.senders[i]
-		step := cmp.Or(other.step, s.step, c.timing.usualStep())
-		after, before := s.last+margin(step), t-margin(step)
-		if s.rescueKept(c, other, t, func(at int64) bool { return after <= at && at <= before }) {
-			s.ownFrom = s.last + 1
+// settle decides about a server's held samples, as far as it can at a time of that server's clock. It releases those
+// that are to be stored.
+func (s *series) settle(me *sender, clock int64, h *hearing) {
+	for len(me.held) > 0 {
+		x := me.held[0]
+		fate := s.decide(me, &x, clock, h)
+		if fate == haclaim.Undecided {
 			return
+		}
+		me.held = slices.Delete(me.held, 0, min(len(me.held), 1))
+		if fate == haclaim.Store {
+			h.released = append(h.released, x)
 		}
 	}
 }
 
-// rescueKept has the request with the sample at t store some of a server's kept samples. It reports whether there are any.
-func (s *series) rescueKept(c *claim, of *sender, t int64, needed func(at int64) bool) bool {
-	samples := slices.DeleteFunc(slices.Clone(of.kept), func(x haclaim.Sample) bool { return !needed(x.Time) })
-	if len(samples) == 0 {
+// settleOthers releases the marker of a server that has waited for this one's.
+func (s *series) settleOthers(me *sender, h *hearing) {
+	for i := range s.senders {
+		if other := &s.senders[i]; other != me && other.ended {
+			s.settle(other, other.last, h)
+		}
+	}
+}
+
+// decide returns the fate of a server's oldest open sample. It is Undecided if that must be held.
+func (s *series) decide(me *sender, x *haclaim.Sample, clock int64, h *hearing) haclaim.Fate {
+	source, until := s.sourceAt(me, x.Time)
+	switch {
+	case x.Time <= s.last(), source != nil && x.Time > until, source != nil && source != me.server && until != forever:
+		return s.passOver(me, x, clock, h)
+	case (source == me.server || source == nil) && until == forever && s.awaitsOwner(me, x.Time, h):
+		return haclaim.Undecided
+	case source == me.server:
+		return s.accept(me, x, clock, h)
+	case source == nil:
+		return s.adopt(me, x, clock, h)
+	case x.Stale && source == &s.target.stranger && me.hasWaited(x.Time, clock, s.step, h): // the judge before may have held the source's
+		return s.accept(me, x, clock, h)
+	case s.takeOver(me, source, clock, h):
+		return s.decide(me, x, clock, h)
+	}
+	return haclaim.Undecided
+}
+
+// awaitsOwner reports whether the owner of the target has yet to show if it sends the series. Its shards
+// send a backlog at different paces, so only the node's clock tells that.
+func (s *series) awaitsOwner(me *sender, at int64, h *hearing) bool {
+	t := s.target
+	if len(t.turns) == 0 || t.owner() == me.server || s.senderOf(t.owner()) != nil {
 		return false
 	}
-	slices.SortFunc(samples, func(a, b haclaim.Sample) int { return cmp.Compare(a.Time, b.Time) })
-	for i := range samples {
-		s.advance(c, &samples[i])
+	last := t.turns[len(t.turns)-1]
+	if last.first && !s.isInOwnersRhythm() && !(len(s.runs) == 0 && t.mayBeCopy(me.server)) {
+		return false
 	}
-	if s.rescue != nil && s.rescue.by == c.replica { // of the same request
-		samples = append(s.rescue.samples, samples...)
-	}
-	s.rescue = &rescue{by: c.replica, at: t, samples: samples}
-	return true
+	return at > last.until && h.now-max(last.began, me.met) < h.timing.delay() && h.account.mayHoldNew()
 }
 
-// advance makes a sample the last one.
-func (s *series) advance(c *claim, x *haclaim.Sample) {
-	if s.from > s.last || x.Time-s.last > c.timing.patience(s.step) {
-		s.from = x.Time
-	}
-	s.last, s.ended = x.Time, x.Stale
-	s.trimKept()
+// isInOwnersRhythm reports whether the series was read with the times of the owner's scrapes.
+func (s *series) isInOwnersRhythm() bool {
+	tail := s.tail()
+	return tail != nil && tail.step != 0 && tail.isOf(nil, s.target.reported)
 }
 
-// keep drops a standby's sample. It keeps one that is newer than the owner's last, in case the owner has died.
-func (s *series) keep(c *claim, me *sender, x *haclaim.Sample) haclaim.Fate {
+// sourceAt returns the server whose samples of a time are stored, or nil if none sends the series. until is the end of its turn.
+func (s *series) sourceAt(me *sender, t int64) (_ *server, until int64) {
+	until = forever
+	isSentBy := func(of *server) bool {
+		sender := s.senderOf(of)
+		return sender != nil && (!sender.gone || sender == me || until != forever)
+	}
+	tail := s.tail()
+	for _, turn := range slices.Backward(s.target.turns) {
+		switch {
+		case !isSentBy(turn.server) && (turn.first || !s.isUnheard()):
+		case turn.first && s.resumed && !s.isResumedBy(turn.server): // that needs a change of the whole target
+		case turn.from <= t:
+			return turn.server, until
+		default:
+			until = turn.until
+		}
+	}
 	switch {
-	case x.Time <= s.last, slices.ContainsFunc(me.kept, func(k haclaim.Sample) bool { return k.Time == x.Time }):
-	case c.noMemory && len(me.kept) == cap(me.kept):
-		return haclaim.Defer
+	case tail == nil:
+		return nil, until
+	case isSentBy(tail.by):
+		return tail.by, until
+	case tail.by != nil, tail.marked:
+		return nil, until
+	case (s.resumed || len(s.target.turns) > 0) && (tail.isOf(me.server, t) || tail.isAnonymous() && me.preferred):
+		return me.server, until
+	}
+	return &s.target.stranger, until
+}
+
+// passOver drops a sample whose time belongs to another server. If it is the marker with which
+// its server has ended the series, it counts from the first time that does not.
+func (s *series) passOver(me *sender, x *haclaim.Sample, clock int64, h *hearing) haclaim.Fate {
+	tail := s.tail()
+	if !me.ended || x.Time < me.last || tail == nil || tail.marked {
+		return haclaim.Drop
+	}
+	later := *x
+	later.Time = max(x.Time, tail.last.T+1)
+	if n := len(s.target.turns); n > 0 {
+		later.Time = max(later.Time, s.target.turns[n-1].from)
+	}
+	fate := s.decide(me, &later, clock, h)
+	if fate == haclaim.Store {
+		*x = later
+	}
+	return fate
+}
+
+// isUnheard reports whether the series goes on, but has only samples that were read. Any server may then send it.
+func (s *series) isUnheard() bool {
+	tail := s.tail()
+	return tail != nil && tail.by == nil && !tail.marked
+}
+
+// isResumedBy reports whether a server goes on with the stored samples of the series.
+func (s *series) isResumedBy(of *server) bool { return s.tail().isOf(of, s.senderOf(of).last) }
+
+// takeOver makes a server the source of the series if the samples of that source are overdue, and reports whether it has.
+// While the source goes on with the target, they may be in a late request, and are awaited for longer.
+func (s *series) takeOver(me *sender, source *server, clock int64, h *hearing) bool {
+	t, step := s.target, s.stepOf(me)
+	isSilentSince := func(last int64) bool {
+		return clock-last > h.timing.horizon(step) || clock-max(last, me.since) > h.timing.patience(step)
+	}
+	theirs := s.senderOf(source)
+	switch {
+	case t.owner() == me.server && t.turns[len(t.turns)-1].first && theirs != nil: // the judge before had not completed a change
+	case !isSilentSince(s.last()):
+		return false
+	case isSilentSince(t.last):
+	case theirs != nil && theirs.ended && theirs.last > t.failed: // it has ended only this series
+		theirs.gone = true
+		return true
+	case t.last-s.last() <= h.timing.horizon(step):
+		return false
+	}
+	h.overdue = true
+	return h.mayChange && t.change(me.server, source, s, clock, h)
+}
+
+// adopt returns the fate of a sample of a series that no other server sends. The owner of its target has the first right to it.
+func (s *series) adopt(me *sender, x *haclaim.Sample, clock int64, h *hearing) haclaim.Fate {
+	t, step := s.target, s.stepOf(me)
+	owner := t.owner()
+	switch {
+	case owner == nil, owner == me.server:
+	case s.isEndedByAnother(me) && me.last <= me.since && len(me.held) > 0: // it has not gone on since
+		return haclaim.Undecided
+	case clock-t.reported > h.timing.horizon(max(step, t.step)):
+		t.begin(turn{server: me.server, from: t.reported + 1, until: t.reported, began: h.now})
+	case !t.mayBeCopy(me.server), !h.account.mayHoldNew():
+	case clock-me.since <= h.timing.patience(step):
+		return haclaim.Undecided
 	default:
-		kept := *x
-		kept.Histogram = bytes.Clone(x.Histogram)
-		me.kept = append(me.kept, kept)
+		if last, relabelled := t.isRelabelled(owner, me.server, clock, h.timing); relabelled {
+			return dropUntil(last, x)
+		}
+	}
+	return s.accept(me, x, clock, h)
+}
+
+func dropUntil(t int64, x *haclaim.Sample) haclaim.Fate {
+	if x.Time <= t {
+		return haclaim.Drop
+	}
+	return haclaim.Undecided
+}
+
+// accept returns the fate of a sample of the series' source.
+func (s *series) accept(me *sender, x *haclaim.Sample, clock int64, h *hearing) haclaim.Fate {
+	switch {
+	case !x.Stale && s.collidesWithTail(me, x, cmp.Or(s.stepOf(me), usualStep)):
+		return haclaim.Drop
+	case !x.Stale, !s.goesOnWithout(me, x.Time, clock, h):
+		s.advance(me, x, h)
+		return haclaim.Store
+	case me.ended && x.Time >= me.last:
+		return haclaim.Undecided
 	}
 	return haclaim.Drop
 }
 
-// trimKept forgets the kept samples that have turned out to be copies.
-func (s *series) trimKept() {
+// goesOnWithout reports whether another server still sends a series that its source has ended at a time.
+// It does not count if the source has begun a series in that scrape, which may replace this one.
+func (s *series) goesOnWithout(me *sender, t, clock int64, h *hearing) bool {
+	step := s.stepOf(me)
+	if 10*max(s.target.begun-t, t-s.target.begun)/9 < step {
+		return false
+	}
+	return slices.ContainsFunc(s.senders, func(other sender) bool {
+		if other.server == me.server || other.ended || other.gone {
+			return false
+		}
+		if _, relabelled := s.target.isRelabelled(me.server, other.server, clock, h.timing); relabelled {
+			return false
+		}
+		return other.server.clock(h.now)-other.last <= h.timing.patience(step) && clock-other.last <= h.timing.horizon(step)
+	})
+}
+
+// advance makes a sample the last stored one.
+func (s *series) advance(me *sender, x *haclaim.Sample, h *hearing) {
+	t, tail := s.target, s.tail()
+	s.step = cmp.Or(me.step, s.step)
+	t.note(s, me.server, x, h.now)
+	switch {
+	case x.Stale:
+		me.gone = me.ended
+	case tail != nil && !tail.marked:
+		s.trend.observe(tail.last.V, x.Value, x.Time)
+	case x.Time > t.begun:
+		t.begun = x.Time
+		h.account.touch(t)
+	}
+	s.extend(len(s.runs), me.server, x, h.timing)
 	for i := range s.senders {
 		other := &s.senders[i]
-		other.kept = slices.DeleteFunc(other.kept, func(x haclaim.Sample) bool { return x.Time <= s.last })
+		if other == me {
+			continue
+		}
+		other.since = other.server.clock(h.now)
+		other.dropUntil(x.Time)
+		if x.Stale && other.ended {
+			other.held, other.gone = other.held[:0], true
+		}
 	}
+}
+
+// holds reports whether the series holds any sample, and whether one is a server's last marker.
+func (s *series) holds() (samples, marker bool) {
+	for i := range s.senders {
+		holds := len(s.senders[i].held) > 0
+		samples, marker = samples || holds, marker || holds && s.senders[i].ended
+	}
+	return samples, marker
 }
 
 // bytes returns about how much memory the series takes in a table.
 func (s *series) bytes() int64 {
-	const seriesBytes, senderBytes, sampleBytes, fillBytes = 208, 56, 64, 80
-	n := seriesBytes + senderBytes*cap(s.senders)
+	const seriesBytes, runBytes, senderBytes, sampleBytes = 240, 56, 104, 56
+	n := seriesBytes + runBytes*(cap(s.runs)-1) + senderBytes*cap(s.senders) + len(s.labels)
 	for i := range s.senders {
-		n += sampleBytes * cap(s.senders[i].kept)
-		for j := range s.senders[i].kept {
-			n += len(s.senders[i].kept[j].Histogram)
+		n += sampleBytes * cap(s.senders[i].held)
+		for j := range s.senders[i].held {
+			n += len(s.senders[i].held[j].Histogram)
 		}
 	}
 	if s.rescue != nil {
 		n += sampleBytes * (1 + len(s.rescue.samples))
-	}
-	if s.fill != nil {
-		n += fillBytes
 	}
 	return int64(n)
 }

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
+	"slices"
+	"sync"
 	"time"
 	"unique"
 
@@ -14,13 +17,11 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/cluster/replicas"
 	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/write/haclaim"
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
-
-// judgedFormat is the first format in which every node asks the leaders of sets.
-const judgedFormat quorate.Format = 18
 
 // Metadata gives access to the cluster map. router.ClientMeta implements it.
 type Metadata interface {
@@ -42,6 +43,8 @@ type Config struct {
 	Replicas *replicas.Registry
 	// Querier reads the stored samples of a tenant.
 	Querier func(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error)
+	// Append stores samples.
+	Append func(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error)
 	// MaxBytes bounds the memory for the series that this node judges. 0 means no bound.
 	MaxBytes int64
 	// Now is the clock. Its readings must include monotonic time. Nil means time.Now.
@@ -58,9 +61,11 @@ type Tracker struct {
 	router   *router.Router
 	replicas *replicas.Registry
 	now      func() time.Time
-	started  time.Time
-	logger   *slog.Logger
-	metrics  *metrics
+	append   func(ctx context.Context, tenant quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error)
+	// seeds are those of the keys under which it appends series.
+	seeds   [2]maphash.Seed
+	logger  *slog.Logger
+	metrics *metrics
 
 	table     table
 	elections elections
@@ -72,8 +77,8 @@ func New(cfg Config) (*Tracker, error) {
 	if t.now == nil {
 		t.now = time.Now
 	}
-	t.started = t.now()
-	t.table.querier, t.table.maxBytes = cfg.Querier, cfg.MaxBytes
+	t.append, t.seeds = cfg.Append, [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+	t.table.querier, t.table.maxBytes, t.table.accounts = cfg.Querier, cfg.MaxBytes, make(map[accountKey]*account)
 	t.elections.rounds = make(map[roundKey]*round)
 	var err error
 	if t.metrics, err = newMetrics(cfg.Registerer); err != nil {
@@ -85,114 +90,149 @@ func New(cfg Config) (*Tracker, error) {
 // Bytes returns about how much memory the series take that this node judges.
 func (t *Tracker) Bytes() int64 { return t.table.bytes.Load() }
 
-// Deduplicates implements haclaim.Judge. The default waits until no node would store the replica label.
-func (t *Tracker) Deduplicates(options limits.Pairs) bool {
-	return options.Enabled && (options.Chosen || !t.isMixed())
+// BytesByTenant adds each tenant's part of Bytes to a map.
+func (t *Tracker) BytesByTenant(bytes map[quorate.TenantID]int64) {
+	t.table.mu.Lock()
+	defer t.table.mu.Unlock()
+	for key, a := range t.table.accounts {
+		bytes[key.tenant] += a.bytes.Load()
+	}
 }
 
-// isMixed reports whether the cluster may have nodes that go by the elections alone.
-func (t *Tracker) isMixed() bool { return t.meta.Map().Format() < judgedFormat }
+// Format implements haclaim.Judge.
+func (t *Tracker) Format() quorate.Format { return t.meta.Map().Format() }
 
 // Decide implements haclaim.Judge.
 func (t *Tracker) Decide(ctx context.Context, r *haclaim.Request) error {
-	t.passInvalidTimes(r)
-	if !r.Import && r.Round == 0 {
+	if !r.Import {
 		t.electFirst(ctx, r)
 	}
-	claims, giveBack := borrowClaims(len(r.Series))
+	q := questionOf(r)
+	var giveBack func()
+	q.claims, giveBack = borrowClaims(len(r.Series))
 	defer giveBack()
-	all := t.questionOf(r, claims)
-	if err := t.askAll(ctx, r, all); err != nil {
+	if err := t.fillClaims(r, q.claims); err != nil {
+		return err
+	}
+	if err := t.askAll(ctx, r, q); err != nil {
 		t.metrics.deferred.Inc()
 		return quorate.Errorf(quorate.Unavailable, "HA deduplication cannot compare the servers' samples: %w", err)
 	}
 	for i := range r.Series {
-		r.Series[i].Standby, r.Series[i].Rescued = all.claims[i].standby, all.claims[i].rescued
-		if n := len(all.claims[i].rescued); n > 0 {
+		r.Series[i].Standby, r.Series[i].Rescued = q.claims[i].standby, q.claims[i].rescued
+		if n := len(q.claims[i].rescued); n > 0 {
 			t.metrics.rescued.Add(float64(n))
 		}
 	}
 	if !r.Import {
-		t.electSuccessors(ctx, r, all)
+		t.electSuccessors(ctx, r, q)
 	}
 	return nil
 }
 
-// askAll has a request's question answered. Only the series that must be read from the storage need labels, which
-// would be most of the work and nine tenths of a message. So it asks about those a second time.
-func (t *Tracker) askAll(ctx context.Context, r *haclaim.Request, all *question) (err error) {
-	open := all.open()
-	if err := t.ask(ctx, open.question); err != nil {
-		return err
+// Stored implements haclaim.Judge. The judges forget the rejected series, at the latest when those expire.
+func (t *Tracker) Stored(ctx context.Context, r *haclaim.Request) {
+	if !r.Import {
+		t.noteProgress(r)
 	}
-	open.merge()
-	if open = all.undecided(); len(open.claims) == 0 {
-		return nil
-	}
-	for i, at := range open.positions {
-		if open.claims[i].labels, err = r.LabelsOf(r.Series[at].Position); err != nil {
-			return err
-		}
-	}
-	if err := t.ask(ctx, open.question); err != nil {
-		return err
-	}
-	open.merge()
-	return nil
-}
-
-// passInvalidTimes passes on the samples that the storage rejects for their time, so that they own nothing.
-func (t *Tracker) passInvalidTimes(r *haclaim.Request) {
-	var bound time.Duration
-	for _, p := range t.meta.Map().Policies() {
-		bound = max(bound, p.FutureBound)
-	}
-	newest := t.now().Add(bound).UnixMilli()
+	q := questionOf(r)
+	q.rejected = true
 	for i := range r.Series {
-		for j := range r.Series[i].Samples {
-			if x := &r.Series[i].Samples[j]; x.Fate == haclaim.Undecided && (x.Time > newest || x.Time < never/2) {
-				x.Fate = haclaim.Store
-			}
+		if s := &r.Series[i]; s.Rejected {
+			q.claims = append(q.claims, claim{hash: s.Hash, replica: unique.Make(s.Replica)})
 		}
+	}
+	_ = t.ask(ctx, q)
+}
+
+// questionOf returns a question without claims.
+func questionOf(r *haclaim.Request) *question {
+	failover := time.Duration(max(r.Options.Failover, limits.MinFailover))
+	return &question{
+		tenant: r.Tenant, timing: timing(failover.Milliseconds()), imported: r.Import,
+		byTarget: !r.Options.NeedsCluster, clusterLabel: r.Options.ClusterLabel,
 	}
 }
 
-// questionOf fills in a claim for each series of a request. The claims share its samples.
-func (t *Tracker) questionOf(r *haclaim.Request, claims []claim) *question {
-	q := &question{tenant: r.Tenant, timing: timingOf(r), imported: r.Import, request: r.ID, round: r.Round, claims: claims}
+// fillClaims fills in a claim for each series of a request, which shares its samples. Only one with a marker gets labels.
+func (t *Tracker) fillClaims(r *haclaim.Request, claims []claim) (err error) {
 	m, winners := t.meta.Map(), make(map[string]bool)
 	for s := range serversOf(r) {
 		if electedOf(m, r.Tenant, s[0].Cluster) == s[0].Replica {
 			winners[s[0].Replica] = true
 		}
 	}
+	var bound time.Duration
+	for _, p := range m.Policies() {
+		bound = max(bound, p.FutureBound)
+	}
+	newest := t.now().Add(bound).UnixMilli()
 	for run := range serversOf(r) {
 		elected, replica := electedOf(m, r.Tenant, run[0].Cluster), run[0].Replica
-		c := claim{replica: unique.Make(replica), elected: elected != "" && elected == replica}
-		c.preferred = c.elected || elected == "" && winners[replica]
+		// Series with a cluster label of their own have no election.
+		c := claim{replica: unique.Make(replica), preferred: elected == replica || elected == "" && winners[replica]}
 		for i := range run {
-			c.hash, c.samples = run[i].Hash, run[i].Samples
+			c.hash, c.samples, c.labels = run[i].Hash, passInvalidTimes(run[i].Samples, newest), nil
+			if n := len(c.samples); n > 0 && c.samples[n-1].Stale {
+				if c.labels, err = r.LabelsOf(run[i].Position); err != nil {
+					return err
+				}
+			}
 			claims[i] = c
 		}
 		claims = claims[len(run):]
 	}
-	return q
+	return nil
 }
 
-func timingOf(r *haclaim.Request) timing {
-	return timing(time.Duration(max(r.Options.Failover, limits.MinFailover)).Milliseconds())
+// passInvalidTimes passes on the samples that the storage rejects for their time, so that they own nothing. It returns the others.
+func passInvalidTimes(samples []haclaim.Sample, newest int64) []haclaim.Sample {
+	for len(samples) > 0 && samples[0].Time < never/2 {
+		samples[0].Fate, samples = haclaim.Store, samples[1:]
+	}
+	for n := len(samples); n > 0 && samples[n-1].Time > newest; n-- {
+		samples[n-1].Fate, samples = haclaim.Store, samples[:n-1]
+	}
+	return samples
 }
 
-// Run frees the memory of series that have ended, until the context ends.
-func (t *Tracker) Run(ctx context.Context) {
-	tick := time.NewTicker(time.Minute)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			t.table.expire(t.now().UnixMilli())
+// askAll has a request's question answered. Only the series that must be read from the storage need labels, which
+// would be most of the work and nine tenths of a message. So it asks about those a second time.
+func (t *Tracker) askAll(ctx context.Context, r *haclaim.Request, all *question) (err error) {
+	if err := t.ask(ctx, all); err != nil {
+		return err
+	}
+	again, positions := questionOf(r), []int(nil)
+	for i := range all.claims {
+		if !slices.ContainsFunc(all.claims[i].samples, isUndecided) {
+			continue
+		}
+		c := all.claims[i]
+		if c.labels, err = r.LabelsOf(r.Series[i].Position); err != nil {
+			return err
+		}
+		again.claims, positions = append(again.claims, c), append(positions, i)
+	}
+	err = t.ask(ctx, again)
+	for i, at := range positions {
+		all.claims[at] = again.claims[i]
+	}
+	return err
+}
+
+func isUndecided(x haclaim.Sample) bool { return x.Fate == haclaim.Undecided }
+
+// claimLists recycles the claims of questions, which would be most of a write's garbage.
+var claimLists = sync.Pool{New: func() any { return new([]claim) }}
+
+// borrowClaims returns n empty claims, which are valid until the call of giveBack.
+func borrowClaims(n int) (_ []claim, giveBack func()) {
+	const keepClaims = 16 << 10
+	list := claimLists.Get().(*[]claim)
+	*list = slices.Grow((*list)[:0], n)[:n]
+	return *list, func() {
+		if clear(*list); n <= keepClaims {
+			claimLists.Put(list)
 		}
 	}
 }

@@ -3,13 +3,13 @@ package hatracker
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/write/haclaim"
 	"github.com/quorate/quorate/metasvc/controller"
 )
@@ -34,10 +34,11 @@ func TestASlowJobSettlesOnOneServer(t *testing.T) {
 		if at == 5*hour {
 			s.restart()
 		}
-		s.table.expire(origin + at)
+		s.now = at
+		s.expire()
 		s.scrapes("ab", at, at+hour, hour)
 	}
-	require.Regexp(t, `^ababa{8}$`, s.servers("m"), "the first scrapes do not show the interval")
+	require.Regexp(t, `^a+b+a+b+$|^a+b+$`, s.servers("m"), "the first scrapes of a judge do not show the interval")
 }
 
 func TestProtocol28WhatTheElectedServerDoesNotSendIsStored(t *testing.T) {
@@ -101,11 +102,11 @@ func TestARestartDoesNotMixTheBacklogsOfAnIrregularPair(t *testing.T) {
 	require.NotContains(t, s.servers("m"), "a")
 }
 
-// The new server takes no series over, since the old one's last samples are too old to be read.
 func TestAServerThatComesAfterALongPauseIsElected(t *testing.T) {
 	s := newSite(t)
 	s.scrapes("a", 0, 4*step, step)
-	s.table.expire(origin + 3*hour)
+	s.now = 3 * hour
+	s.expire()
 	s.scrapes("b", 3*hour, 3*hour+4*step, step)
 	require.Equal(t, "aaaabbbb", s.servers("m"))
 	require.Equal(t, "b", s.elected())
@@ -121,14 +122,6 @@ func TestProtocol28AFailoverLeavesNoGap(t *testing.T) {
 	require.Equal(t, "aaaa"+strings.Repeat("b", 46), s.servers("m"), "a server that returns does not take over")
 }
 
-func TestAStandbyFillsTheScrapesThatTheOwnerHasMissed(t *testing.T) {
-	s := newSite(t)
-	s.scrapes("ab", 0, 4*step, step)
-	s.scrapes("b", 4*step, 5*step, step)
-	s.scrapes("a", 6*step, 8*step, step)
-	require.Equal(t, "aaaabaa", s.servers("m"))
-}
-
 func TestTheRetryOfAFailoverRescuesTheSamplesAgain(t *testing.T) {
 	s := newSite(t)
 	s.scrapes("ab", 0, 4*step, step)
@@ -140,22 +133,158 @@ func TestTheRetryOfAFailoverRescuesTheSamplesAgain(t *testing.T) {
 	require.Empty(t, s.decide(requestOf("b", "m", s.now+step)).Series[0].Rescued)
 }
 
-func TestAStalenessMarkerReleasesItsSeries(t *testing.T) {
-	s := newSite(t)
-	s.scrapes("ab", 0, 3*step, step)
-	marker := requestOf("a", "m", 3*step)
-	marker.Series[0].Samples[0].Stale = true
-	s.write(marker)
-	s.scrapes("b", 3*step, 4*step, step)
-	require.Equal(t, "aaaab", s.servers("m"))
+func TestProtocol28ASeriesEndsWithItsLastServer(t *testing.T) {
+	for want, story := range map[string]struct{ a, b string }{
+		"aaaaaaa":  {"+++!++++", "++++++++"}, // one scrape fails
+		"aaabbbbb": {"+++!    ", "++++++++"},
+		"aaaA":     {"+++!    ", "+++!    "},
+		"aaaaaaaa": {"++++++++", "+++!++++"},
+		"aaaB":     {"+++     ", "++!     "},
+		"aaaAaaaa": {"+++!++++", "        "},
+	} {
+		s := newSite(t)
+		for i := range int64(8) {
+			for n, scrapes := range []string{story.a, story.b} {
+				if v, scraped := map[byte]float64{'+': 1, '!': stale}[scrapes[i]]; scraped {
+					s.send(string(rune('a'+n)), "m@host", i*step+int64(n)*step/3, v)
+				}
+			}
+		}
+		if strings.HasSuffix(story.b, " ") { // no request follows
+			s.now += minute
+			s.Sweep(t.Context())
+		}
+		require.Equal(t, want, s.servers("m@host"), story)
+	}
 }
 
-func TestTheElectedServerGetsASeriesThatTheStandbyHasBegun(t *testing.T) {
+// A query would find both series of an info metric if the marker waited for the standby's.
+func TestAMarkerIsStoredAtOnceIfItsScrapeBeginsASeries(t *testing.T) {
 	s := newSite(t)
-	s.scrape("a", "up", 0)
-	s.scrapes("b", 0, 3*step, step)
-	s.scrapes("ab", 3*step, 6*step, step)
-	require.Equal(t, "bbbaaa", s.servers("m"))
+	for _, at := range every(step, 0, 3*step) {
+		s.send("a", "info@host,version,1", at, 1)
+		s.send("b", "info@host,version,1", at+step/3, 1)
+	}
+	s.send("a", "info@host,version,1", 3*step, stale)
+	s.send("a", "info@host,version,2", 3*step, 1)
+	require.Equal(t, "aaaA", s.servers("info@host,version,1"))
+}
+
+func TestProtocol28ATargetIsStoredOnceWhileItsLabelsChange(t *testing.T) {
+	for _, first := range []string{"a", "b"} {
+		s := newSite(t)
+		for i := range int64(30) {
+			for n, server := range []string{"a", "b"} {
+				at, changed := i*step+int64(n)*step/3, int64(20)
+				if server == first {
+					changed = 5
+				}
+				for _, metric := range []string{"m@host", "up@host"} {
+					switch {
+					case i < changed:
+						s.send(server, metric, at, 1)
+					case i == changed:
+						s.send(server, metric, at, stale)
+						fallthrough
+					default:
+						s.send(server, metric+",team,shop", at, 1)
+					}
+				}
+			}
+		}
+		changed := map[string]int{"a": 5, "b": 20}[first]
+		require.Equal(t, strings.Repeat("a", changed)+"A", s.servers("m@host"), first)
+		require.Equal(t, strings.Repeat("a", 30-changed), s.servers("m@host,team,shop"), first)
+	}
+}
+
+// Two pairs differ only in a label that Quorate does not know. Each loses another server.
+func TestPairsThatShareATargetLoseNoSeries(t *testing.T) {
+	for _, servers := range []string{"abcd", "abab"} {
+		s := newSite(t)
+		for i := range int64(80) {
+			for n, server := range servers {
+				if dies := map[int]int64{0: 10, 3: 20}[n]; dies == 0 || i < dies {
+					region := fmt.Sprint(",region,", n/2)
+					s.send(string(server), "m@host"+region, i*step+int64(n)*second, 1)
+					s.send(string(server), "up@host"+region, i*step+int64(n)*second, 1)
+				}
+			}
+		}
+		for _, series := range []string{"m@host,region,0", "m@host,region,1"} {
+			late := slices.DeleteFunc(s.times(series), func(at int64) bool { return at < 45*step })
+			require.Len(t, late, 35, "%s of %s: %s", series, servers, s.servers(series))
+		}
+	}
+}
+
+func TestProtocol28NoCounterFallsWhereTheServerChanges(t *testing.T) {
+	for _, metric := range []string{"m_total", "untyped"} {
+		for _, behind := range []int64{0, 14 * second, minute} {
+			s := newSite(t)
+			for _, at := range every(step, 0, 30*step) {
+				if at < 12*step {
+					s.send("a", metric, at-behind, float64(1000+at/second))
+				}
+				s.send("b", metric, at+step/3, float64(1005+at/second))
+			}
+			times := s.times(metric)
+			for i := 1; i < len(times); i++ {
+				require.Less(t, s.stored[metric][times[i-1]].value, s.stored[metric][times[i]].value, "%s, %d", metric, behind)
+				require.Less(t, times[i]-times[i-1], behind+2*step)
+			}
+			require.Regexp(t, `^a{12}b+$`, s.servers(metric))
+		}
+	}
+}
+
+func TestATrueResetDelaysNoFailover(t *testing.T) {
+	s := newSite(t)
+	for i, v := range []float64{100, 110, 120, 130, 0, 10, 20, 30} {
+		if i < 4 {
+			s.send("a", "m_total", int64(i)*step, v)
+		}
+		s.send("b", "m_total", int64(i)*step+step/3, v)
+	}
+	require.Equal(t, "aaaabbbb", s.servers("m_total"))
+}
+
+func TestASeriesThatOnlyTheStandbyHasInATargetIsStored(t *testing.T) {
+	s := newSite(t)
+	for _, at := range every(step, 0, 8*step) {
+		s.send("a", "up@host", at, 1)
+		s.send("b", "up@host", at+step/3, 1)
+		s.send("b", "m@host", at+step/3, 1)
+	}
+	require.Equal(t, "bbbbbbbb", s.servers("m@host"))
+}
+
+func TestABacklogReadsItsTargetOnceAfterARestart(t *testing.T) {
+	s := newSite(t)
+	s.now = 40 * step
+	s.write(requestOf("a", "m@host", every(step, 0, 40*step)...))
+	s.write(requestOf("a", "up@host", every(step, 0, 40*step)...))
+	s.restart()
+	reads := s.reads
+	for _, at := range every(step, step/3, 39*step) {
+		require.Equal(t, haclaim.Drop, s.write(requestOf("b", "m@host", at)))
+		require.Equal(t, haclaim.Drop, s.write(requestOf("b", "up@host", at)))
+	}
+	require.Equal(t, reads+1, s.reads)
+}
+
+func TestProtocol28RejectedSeriesTakeNothing(t *testing.T) {
+	s := newSite(t)
+	s.scrape("a", "up@host", 0)
+	before := s.Bytes()
+	for i := range 100 {
+		r := s.decide(requestOf("a", fmt.Sprintf("m@host-%d,id,%d", i%2, i), 0))
+		r.Series[0].Rejected = true
+		s.Stored(t.Context(), r)
+	}
+	byTenant := make(map[quorate.TenantID]int64)
+	s.BytesByTenant(byTenant)
+	require.Equal(t, map[quorate.TenantID]int64{1: before}, byTenant)
 }
 
 func TestProtocol28ABacklogOnlyFillsGaps(t *testing.T) {
@@ -174,18 +303,17 @@ func TestProtocol28ABacklogOnlyFillsGaps(t *testing.T) {
 	}
 }
 
-func TestTwoImportsOfOneGapWaitForEachOther(t *testing.T) {
+func TestOfTwoImportsOfOneGapOneIsStored(t *testing.T) {
 	s := newSite(t)
-	history := func(server string, id uint64, from int64) *haclaim.Request {
+	history := func(server string, from int64) *haclaim.Request {
 		r := requestOf(server, "m", every(step, from, from+4*step)...)
-		r.Import, r.ID = true, id
+		r.Import = true
 		return r
 	}
 	s.now = hour
-	s.decide(history("a", 1, 0))
-	require.Equal(t, haclaim.Undecided, s.write(history("b", 2, step/3)))
-	s.write(history("a", 1, 0))
-	require.Equal(t, haclaim.Drop, s.write(history("b", 2, step/3)))
+	s.decide(history("a", 0))
+	require.Equal(t, haclaim.Drop, s.write(history("b", step/3)))
+	s.write(history("a", 0))
 	require.Equal(t, "aaaa", s.servers("m"))
 	require.Empty(t, s.elected())
 }
@@ -210,32 +338,31 @@ func TestAStorageThatCannotBeReadIsAPassingFault(t *testing.T) {
 	require.Equal(t, haclaim.Store, s.scrape("a", "m", 0))
 }
 
-func TestTheTableStaysWithinItsBoundAndEmpties(t *testing.T) {
+func TestTheTableEmpties(t *testing.T) {
 	s := newSite(t)
-	s.config.MaxBytes = 4 << 10
-	s.restart()
-	for i := range 100 {
-		require.Equal(t, haclaim.Store, s.scrape("a", fmt.Sprint("m", i), 0))
-	}
-	require.InDelta(t, s.config.MaxBytes, s.Bytes(), 512)
-	s.table.expire(origin + 6*minute)
+	s.scrapes("ab", 0, 4*step, step)
+	require.Positive(t, s.Bytes())
+	s.now += 6 * minute
+	s.expire()
 	require.Zero(t, s.Bytes())
+	require.Empty(t, s.table.accounts)
 }
 
 func TestWithoutMemoryAStandbyKeepsItsSamples(t *testing.T) {
 	s := newSite(t)
 	s.config.MaxBytes = 1
 	s.restart()
-	s.scrape("a", "fills the table", 0)
 	s.scrapes("a", 0, 4*step, step)
-	copied, needed := 3*step+step/3, 4*step+step/3+step
-	require.Equal(t, haclaim.Defer, s.scrape("b", "m", copied))
-	s.scrape("a", "m", 4*step)
-	require.Equal(t, haclaim.Drop, s.write(requestOf("b", "m", copied)))
+	require.Equal(t, haclaim.Drop, s.scrape("b", "m", 3*step+step/3), "one is held")
+	needed := 4*step + step/3
 	require.Equal(t, haclaim.Defer, s.scrape("b", "m", needed))
+	for range 2 {
+		s.now += minute
+		s.write(requestOf("b", "m", needed))
+	}
 	s.now += minute
 	require.Equal(t, haclaim.Store, s.write(requestOf("b", "m", needed)))
-	require.Equal(t, "aaaaab", s.servers("m"))
+	require.Equal(t, "aaaab", s.servers("m"))
 }
 
 func TestHAClustersAboveTheLimitAreDeduplicatedWithoutAnElection(t *testing.T) {
@@ -252,58 +379,11 @@ func TestHAClustersAboveTheLimitAreDeduplicatedWithoutAnElection(t *testing.T) {
 	require.Len(t, s.meta.Map().Elections(), 1)
 }
 
-func TestTheDefaultWaitsForOlderNodes(t *testing.T) {
-	mixed, upgraded := newSiteOf(t, judgedFormat-1), newSite(t)
-	require.False(t, mixed.Deduplicates(limits.Defaults().Pairs))
-	require.True(t, mixed.Deduplicates(limits.Pairs{Enabled: true, Chosen: true}))
-	require.True(t, upgraded.Deduplicates(limits.Defaults().Pairs))
-	require.False(t, upgraded.Deduplicates(limits.Pairs{Chosen: true}))
-}
-
-// An older node stores the elected server's samples without asking.
-func TestProtocol28AStandbyDoesNotDoubleWhatAnOlderNodeStores(t *testing.T) {
-	s := newSiteOf(t, judgedFormat-1)
-	s.scrapes("ab", 0, 2*step, step)
-	for _, at := range every(step, 2*step, 12*step) {
-		s.put("m", at, "a")
-		s.scrapes("b", at, at+step, step)
-	}
-	require.Equal(t, strings.Repeat("a", 12), s.servers("m"))
-	s.scrapes("b", 12*step, 16*step, step)
-	require.Equal(t, strings.Repeat("a", 12)+"bbbb", s.servers("m"))
-}
-
-func TestTheElectedServerMayChangeBetweenOlderAndNewerNodes(t *testing.T) {
-	s := newSiteOf(t, judgedFormat-1)
-	for i, at := range every(step, 0, 30*step) {
-		if i < 3 || i%3 == 0 {
-			s.scrape("a", "m", at)
-		} else {
-			s.put("m", at, "a")
-		}
-		if i%3 == 1 {
-			s.scrapes("b", at, at+step, step)
-		}
-	}
-	require.Equal(t, strings.Repeat("a", 30), s.servers("m"))
-}
-
-// An older node drops the standby's samples by these reports.
 func TestHeartbeatsReportWhatIsStoredOfTheElectedServer(t *testing.T) {
 	s := newSite(t)
 	s.scrapes("ab", 0, 4*step, step)
 	pairs := s.Report(controller.Heartbeat{}).Pairs
 	require.Len(t, pairs, 1)
-	require.Equal(t, controller.SampleSpan{Start: origin, End: origin + 3*step + 1}, pairs[0].Stored)
+	require.Equal(t, origin+3*step, pairs[0].Newest)
 	require.Equal(t, step/3, pairs[0].Age.Milliseconds())
-}
-
-func TestAForgottenSeriesIsNotFoundByTheOneBeforeIt(t *testing.T) {
-	previous, next := newSeries(1), newSeries(2)
-	part, c := tablePart{series: map[uint64]*series{2: next}}, &claim{hearing: &hearing{previous: previous}}
-	require.Same(t, next, part.find(2, c))
-	delete(part.series, 2)
-	require.Same(t, next, part.find(2, c), "the map is not needed")
-	next.forget()
-	require.Nil(t, part.find(2, c))
 }

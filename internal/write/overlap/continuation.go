@@ -71,7 +71,7 @@ func (c *course) follows(end wire.SeriesEnd) bool {
 
 // mayDip reports whether the first sample may be a slight fall from the end of the stored ones.
 func (c *course) mayDip(end wire.SeriesEnd) bool {
-	return c.beginsStale || math.IsNaN(end.Value) || fallsSlightly(Sample{V: end.Value}, Sample{V: c.value})
+	return c.beginsStale || math.IsNaN(end.Value) || FallsSlightly(end.Value, c.value)
 }
 
 // spareContinuations removes the series that need no comparison from q.series.

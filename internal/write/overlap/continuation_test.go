@@ -115,7 +115,7 @@ func TestARuleTakesAllSamplesThatFollowTheStoredOnes(t *testing.T) {
 		}
 		followed++
 		q.series[0].stored = stored
-		q.series[0].judge(q.in, Rule{Complementary: rng.IntN(2) == 0, Now: now, Counter: true, Scraped: true})
+		q.series[0].judge(Rule{Complementary: rng.IntN(2) == 0, Now: now, Counter: true, Scraped: true})
 		q.each(func(_ *series, r *row) { t.Errorf("%+v is left out after %d", *r, end.Time) })
 	}
 	require.Greater(t, followed, 300)

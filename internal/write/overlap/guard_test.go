@@ -85,7 +85,7 @@ func (s *store) samples(ctx context.Context, series labels.Labels) (all []Sample
 	for set.Next() {
 		it := set.At().Iterator(nil)
 		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
-			all = append(all, sampleAt(it, kind))
+			all = append(all, SampleAt(it, kind))
 		}
 	}
 	return all, errors.Join(set.Err(), q.Close())

@@ -100,7 +100,7 @@ func (q *request) meetsStoredSamples(ctx context.Context, r Reader, tenant quora
 		if err != nil {
 			return false, err
 		}
-		if isCounterName(metric) {
+		if IsCounterName(metric) {
 			return true, nil
 		}
 	}

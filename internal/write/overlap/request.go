@@ -193,7 +193,7 @@ func (q *request) judge(s *series) {
 	rule := Rule{Complementary: q.in.Import != wire.ImportOfScrapes, Now: q.now}
 	rule.Counter = HasCounterName(labelsOf(s.canonical)) || s.rows[0].histogram
 	rule.Scraped = q.in.Import != wire.ImportOfStored && (rule.Counter || len(q.names) >= seriesOfAScrape)
-	s.judge(q.in, rule)
+	s.judge(rule)
 }
 
 // each calls do for the rows that are not passed on.

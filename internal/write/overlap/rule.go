@@ -1,53 +1,20 @@
 package overlap
 
 import (
-	"bytes"
 	"math"
 	"slices"
-	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/quorate/quorate/internal/model/deltamark"
 )
 
 const (
-	// LongestInterval (ms) is the most that is assumed between two scrapes.
-	LongestInterval = int64(10 * time.Minute / time.Millisecond)
-	// ClockSkew (ms) is how far the clocks of two scrapers may differ without a false reset.
-	ClockSkew = int64(time.Minute / time.Millisecond)
 	// minScrapes is the number of samples that it takes to show a steady interval.
 	minScrapes = 3
 	// manyScrapes is the number of stored samples that show an interval or a counter without the help of new ones.
 	manyScrapes = 8
 )
-
-// Sample is what a Rule knows of a sample. Times are in ms. The V of a histogram is its Level.
-type Sample struct {
-	T, Start int64
-	V        float64
-}
-
-// Level returns the value that stands for a histogram: its count, unless it is a staleness marker.
-func Level(count, sum float64) float64 {
-	if value.IsStaleNaN(sum) {
-		return sum
-	}
-	return count
-}
-
-// HasCounterName reports whether a metric is a counter by Prometheus' conventions.
-func HasCounterName(series labels.Labels) bool {
-	return isCounterName([]byte(series.Get(labels.MetricName)))
-}
-
-func isCounterName(metric []byte) bool {
-	return slices.ContainsFunc([]string{"_total", "_count", "_sum", "_bucket"}, func(suffix string) bool { return bytes.HasSuffix(metric, []byte(suffix)) })
-}
-
-// SafeDistance returns the time (ms) within which a slow scrape or the clocks can make a counter seem to fall.
-func SafeDistance(interval int64) int64 { return max(interval*3/2, ClockSkew) }
 
 // Rule decides which new samples of a series must not join those that it has.
 //
@@ -205,7 +172,7 @@ func (c *comparison) isForeign(n int, before, after Sample, complementary bool) 
 		return false
 	case n > 0 && c.own[n-1].T == before.T: // the senders disagree about that time
 		return true
-	case c.counter && (fallsSlightly(before, s) || fallsSlightly(s, after)):
+	case c.counter && (FallsSlightly(before.V, s.V) || FallsSlightly(s.V, after.V)):
 		return true
 	case complementary && 12*distance%interval == 0: // halves, thirds or quarters of the interval
 		return false
@@ -230,21 +197,15 @@ func (c *comparison) intrudes(s Sample, next int) bool {
 
 // collide reports whether an own sample and another one are too near to be neighbours.
 func (c *comparison) collide(earlier, later Sample, interval int64) bool {
-	distance, falls := later.T-earlier.T, c.counter && fallsSlightly(earlier, later)
-	switch {
-	case c.twoScrapers && falls:
-		return distance < SafeDistance(interval)
-	case c.twoScrapers:
-		return 2*distance <= interval
+	distance, falls := later.T-earlier.T, c.counter && FallsSlightly(earlier.V, later.V)
+	if c.twoScrapers {
+		return Collide(distance, interval, falls)
 	}
 	return falls && distance < resetDistance(interval)
 }
 
 // resetDistance returns the time (ms) from which a fall is a true reset. One scraper's samples are a whole interval apart.
 func resetDistance(interval int64) int64 { return interval - interval/10 }
-
-// fallsSlightly reports whether a value falls, and not as far as that of a counter which starts again.
-func fallsSlightly(earlier, later Sample) bool { return later.V < earlier.V && later.V > earlier.V/2 }
 
 // isCounter reports whether two senders' samples are those of a counter. Without a hint, both must rise and never dip.
 func (r Rule) isCounter(own, others scrapes) bool {

@@ -45,7 +45,7 @@ func (s scrapes) steps() (rises, dips int) {
 		switch {
 		case s[n].V > s[n-1].V:
 			rises++
-		case fallsSlightly(s[n-1], s[n]):
+		case FallsSlightly(s[n-1].V, s[n].V):
 			dips++
 		}
 	}

@@ -51,7 +51,8 @@ func (s *series) add(in *wire.WriteRequest, position int, sender int32) {
 	}
 	for at := from.HistogramEnd; at < to.HistogramEnd; at++ {
 		h := &in.Histograms[at]
-		s.rows = append(s.rows, row{Sample: Sample{T: h.Timestamp, Start: h.StartTimestamp}, position: uint32(position), at: at, sender: sender, histogram: true})
+		sample := Sample{T: h.Timestamp, Start: h.StartTimestamp, V: Level(wire.HistogramTotals(h.Encoded))}
+		s.rows = append(s.rows, row{Sample: sample, position: uint32(position), at: at, sender: sender, histogram: true})
 	}
 }
 
@@ -75,19 +76,10 @@ func (s *series) read(in *wire.WriteRequest, it chunkenc.Iterator, margin int64)
 				s.rows[equal].compare(in, it, kind)
 			}
 		}
-		s.stored = append(s.stored, sampleAt(it, kind))
+		s.stored = append(s.stored, SampleAt(it, kind))
 		kind = it.Next()
 	}
 	return it.Err()
-}
-
-func sampleAt(it chunkenc.Iterator, kind chunkenc.ValueType) Sample {
-	if kind == chunkenc.ValFloat {
-		t, v := it.At()
-		return Sample{T: t, V: v}
-	}
-	t, h := it.AtFloatHistogram(nil)
-	return Sample{T: t, V: Level(h.Count, h.Sum)}
 }
 
 // compare compares the row with the stored sample of its time.
@@ -102,8 +94,7 @@ func (r *row) compare(in *wire.WriteRequest, stored chunkenc.Iterator, kind chun
 }
 
 // judge marks the rows that must not join the stored samples, or those of the request's earlier senders.
-func (s *series) judge(in *wire.WriteRequest, rule Rule) {
-	s.decodeHistograms(in)
+func (s *series) judge(rule Rule) {
 	have := s.stored
 	for sender := range s.senders {
 		have = s.judgeSender(sender, rule, have)
@@ -127,22 +118,6 @@ func (s *series) repeatsATime() bool {
 		}
 	}
 	return false
-}
-
-// decodeHistograms sets the levels of the rows with histograms.
-func (s *series) decodeHistograms(in *wire.WriteRequest) {
-	for n := range s.rows {
-		r := &s.rows[n]
-		if !r.histogram {
-			continue
-		}
-		switch h, fh, _ := wire.DecodeHistogram(in.Histograms[r.at].Encoded); { // the write handler has just encoded it
-		case h != nil:
-			r.V = Level(float64(h.Count), h.Sum)
-		case fh != nil:
-			r.V = Level(fh.Count, fh.Sum)
-		}
-	}
 }
 
 // judgeSender marks a sender's intruders. It returns the samples that the next sender meets.

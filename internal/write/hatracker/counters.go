@@ -1,0 +1,62 @@
+package hatracker
+
+import (
+	"github.com/quorate/quorate/internal/write/haclaim"
+	"github.com/quorate/quorate/internal/write/overlap"
+)
+
+// trend tells whether a series is a counter.
+type trend struct {
+	// fell is the time of the last stored sample that is lower than the one before.
+	fell int64
+	// named means that its name says so, or that it has histograms.
+	named bool
+	// dips means that it has fallen as no counter does. rises counts up to enoughRises.
+	dips  bool
+	rises uint8
+}
+
+const enoughRises = 3
+
+// observe notes two neighbouring stored values, the later of which has a time.
+func (t *trend) observe(earlier, later float64, at int64) {
+	switch {
+	case later > earlier:
+		t.rises = min(t.rises+1, enoughRises)
+	case later < earlier:
+		t.fell, t.dips = max(t.fell, at), t.dips || overlap.FallsSlightly(earlier, later)
+	}
+}
+
+// falls reports whether PromQL would find a reset between two values.
+func (t *trend) falls(earlier, later float64) bool {
+	if t.named {
+		return later < earlier
+	}
+	return t.rises == enoughRises && !t.dips && overlap.FallsSlightly(earlier, later)
+}
+
+// collides reports whether a sample of another server than that of a run is too near to it.
+// After a marker, and beside a run that may be its server's own, only a fall counts.
+func (r *run) collides(earlier, later point, step int64, falls bool) bool {
+	if !falls && (r.marked && r.last == earlier || r.isAnonymous()) {
+		return false
+	}
+	return overlap.Collide(later.T-earlier.T, step, falls)
+}
+
+// collidesWithTail reports whether a sample must not follow the last stored one. A reset is true if the
+// sample's own server has seen it. If only the other one has, the sample is from before that reset.
+func (s *series) collidesWithTail(me *sender, x *haclaim.Sample, step int64) bool {
+	tail := s.tail()
+	if tail == nil || tail.takes(me.server, x.Time) {
+		return false
+	}
+	lately := tail.last.T - overlap.SafeDistance(step)
+	ownReset, storedReset := lately < me.fell && me.fell <= x.Time, lately < s.trend.fell
+	falls := s.trend.falls(tail.last.V, x.Value)
+	if ownReset != storedReset {
+		falls = storedReset && (s.trend.named || falls)
+	}
+	return tail.collides(tail.last, point{x.Time, x.Value}, step, falls)
+}

@@ -1,0 +1,163 @@
+package hatracker
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/quorate/quorate/internal/read/lookup"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/write/haclaim"
+	"github.com/quorate/quorate/internal/write/overlap"
+)
+
+// A judge reads a whole target at the first sight of one of its series, because a change of its server depends on all of them.
+
+// span is a closed range of times.
+type span struct{ from, to int64 }
+
+func (s span) covers(other span) bool { return s.from <= other.from && other.to <= s.to }
+
+// around returns the span of the claim's samples, with a margin.
+func (c *claim) around(margin int64) span {
+	return span{c.samples[0].Time - margin, c.samples[len(c.samples)-1].Time + margin}
+}
+
+func (t *target) hasRead(of span) bool {
+	return slices.ContainsFunc(t.read, func(read span) bool { return read.covers(of) })
+}
+
+// unread notes that samples up to a time are forgotten.
+func (t *target) unread(until int64) {
+	t.read = slices.DeleteFunc(t.read, func(read span) bool { return read.to <= until })
+	for i := range t.read {
+		t.read[i].from = max(t.read[i].from, until+1)
+	}
+}
+
+// toRead returns what must be read to judge a claim, and its server's next ones. The target is nil if nothing must.
+func (a *account) toRead(q *question, c *claim, h *hearing) (*target, span) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	t := a.targetOf(haclaim.OriginOf(c.labels, q.clusterLabel))
+	if t.hasRead(c.around(h.timing.patience(0))) {
+		return nil, span{}
+	}
+	within := c.around(h.timing.reach(0))
+	within.to += haclaim.MaxDistance
+	if within.to > h.now-maxBacklog {
+		within = span{min(within.from, h.now-h.timing.reach(0)), forever} // this node judges all later samples
+	}
+	return t, within
+}
+
+// load takes in the series of a target, with their samples within a span.
+func (a *account) load(q *question, t *target, within span, set storage.SeriesSet, h *hearing) error {
+	options := &limits.Pairs{ClusterLabel: q.clusterLabel, NeedsCluster: !q.byTarget}
+	var it chunkenc.Iterator
+	var stored []overlap.Sample
+	for set.Next() {
+		it, stored = set.At().Iterator(it), stored[:0]
+		for kind := it.Seek(within.from); kind != chunkenc.ValNone; kind = it.Next() {
+			stored = append(stored, overlap.SampleAt(it, kind))
+		}
+		if err := it.Err(); err != nil {
+			return err
+		}
+		canonical := lookup.Canonical(set.At().Labels())
+		a.loadSeries(haclaim.Hash(q.tenant, canonical, options), haclaim.OriginOf(canonical, q.clusterLabel), stored, h)
+	}
+	if err := set.Err(); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	t.read = slices.DeleteFunc(t.read, within.covers)
+	t.read = append(t.read, within)
+	if len(t.turns) == 0 {
+		t.resume()
+	}
+	return nil
+}
+
+func (a *account) loadSeries(hash uint64, origin haclaim.Origin, stored []overlap.Sample, h *hearing) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := a.series[hash]
+	if s == nil {
+		s = a.add(hash, origin)
+	}
+	a.update(s, func() { s.load(stored, h.timing) })
+	s.expires = max(s.expires, h.now+h.timing.reach(s.step))
+}
+
+// resume finds the series that their stored server may go on with: all but those that lag behind a change of that server.
+func (t *target) resume() {
+	var before, after *run
+	for _, s := range t.series {
+		tail := s.tail()
+		if tail == nil || tail.marked {
+			continue
+		}
+		t.reported = max(t.reported, s.last())
+		if !s.report {
+			t.last = max(t.last, s.last())
+		}
+		if r := s.runAt(len(s.runs) - 2); r != nil && !r.isOf(nil, tail.last.T) && (after == nil || tail.first.T > after.first.T) {
+			before, after = r, tail
+		}
+	}
+	for _, s := range t.series {
+		lags := after != nil && s.last() < after.first.T && before.isOf(nil, s.last())
+		s.resumed = len(s.runs) > 0 && !s.tail().marked && !lags
+	}
+}
+
+// load takes in stored samples, as far as the runs lack them.
+func (s *series) load(stored []overlap.Sample, t timing) {
+	step, rhythm := stepOf(stored)
+	s.step = cmp.Or(s.step, step)
+	isNew, added := len(s.runs) == 0, false
+	for i, x := range stored {
+		at, p, stale := s.search(x.T), point{x.T, x.V}, value.IsStaleNaN(x.V)
+		if isNew && i > 0 {
+			s.trend.observe(stored[i-1].V, x.V, x.T)
+		}
+		switch {
+		case at < len(s.runs) && s.runs[at].first.T <= x.T:
+			added = false
+		case added && at > 0 && s.runs[at-1].last.T == stored[i-1].T && (stale || s.runs[at-1].continuesWith(x.T, t.patience(step))):
+			s.runs[at-1].add(p, stale)
+		default:
+			s.runs, added = slices.Insert(s.runs, at, run{step: rhythm, first: p, last: p, marked: stale}), true
+		}
+	}
+}
+
+func (r *run) continuesWith(t, patience int64) bool {
+	if r.step == 0 {
+		return !r.marked && t-r.last.T <= patience
+	}
+	return !r.marked && 2*(t-r.last.T) < 3*r.step && inRhythm(t-r.last.T, r.step)
+}
+
+// stepOf returns the median distance of samples, or 0 without two. rhythm is the same if most keep to it, and else 0.
+func stepOf(stored []overlap.Sample) (step, rhythm int64) {
+	if len(stored) < 2 {
+		return 0, 0
+	}
+	distances := make([]int64, len(stored)-1)
+	for i := range distances {
+		distances[i] = stored[i+1].T - stored[i].T
+	}
+	slices.Sort(distances)
+	step = distances[(len(distances)-1)/2]
+	kept := len(slices.DeleteFunc(distances, func(distance int64) bool { return !inRhythm(distance, step) }))
+	if kept > 1 && 2*kept >= len(stored) {
+		return step, step
+	}
+	return step, 0
+}

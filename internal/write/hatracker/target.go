@@ -1,0 +1,123 @@
+package hatracker
+
+import (
+	"cmp"
+	"slices"
+	"unique"
+
+	"github.com/quorate/quorate/internal/write/haclaim"
+)
+
+// name is a value of the replica label.
+type name = unique.Handle[string]
+
+// server is one server of a pair.
+type server struct {
+	name name
+	// newest is the time of its newest sample, which arrived when the node's clock showed heard.
+	newest, heard int64
+	// twins have sent a series that it has sent too. That proves that they are of one pair.
+	twins []*server
+}
+
+// clock estimates what the server's clock shows when that of the node shows now.
+func (s *server) clock(now int64) int64 { return s.newest + now - s.heard }
+
+// target has the series that change their server together.
+type target struct {
+	// pair and scraped are Pair and Scraped of its haclaim.Origin.
+	pair    uint64
+	scraped bool
+	// turns are in order of time. The server of the last one is the owner.
+	turns []turn
+	// read has the times for which its series have all stored samples.
+	read []span
+	// last is the time of the owner's newest successful scrape, failed that of another one, and reported that of any.
+	last, failed, reported int64
+	// step is that of the newest series of these.
+	step int64
+	// begun is the time of the newest sample that has begun a series.
+	begun int64
+	// tried is the last hearing that has postponed a change, and postponed the node's clock at the first.
+	tried     *hearing
+	postponed int64
+	// stranger stands for the server of the samples that were read from the storage.
+	stranger server
+	// series are all that the table has of the target, and ups those of the metric up.
+	series, ups []*series
+}
+
+// turn is the time in which the series of a target are stored from one server, if that sends them.
+type turn struct {
+	server *server
+	// from is its first sample time, and until the last one of the turn before. Between them, nothing is stored.
+	from, until int64
+	// began is a time of the node's clock. first means that the turn began with the first sample that this judge stored.
+	began int64
+	first bool
+}
+
+// maxTurns limits the turns that a target remembers for late samples.
+const maxTurns = 32
+
+func (t *target) owner() *server {
+	if len(t.turns) == 0 {
+		return nil
+	}
+	return t.turns[len(t.turns)-1].server
+}
+
+// begin begins a turn.
+func (t *target) begin(next turn) {
+	if n := len(t.turns); n > 0 {
+		next.until = max(next.until, t.turns[n-1].from-1)
+		next.from = max(next.from, next.until+1)
+	}
+	t.turns = append(t.turns[max(len(t.turns)+1-maxTurns, 0):], next)
+}
+
+// note records a sample that is stored as the last one of a series.
+func (t *target) note(s *series, by *server, x *haclaim.Sample, now int64) {
+	if len(t.turns) == 0 {
+		first := turn{server: by, from: never, until: never, began: now, first: true}
+		if tail := s.tail(); s.resumed && tail.step != 0 && len(s.runs) > 1 {
+			first.from, first.until = tail.first.T, s.runs[len(s.runs)-2].last.T
+		}
+		t.begin(first)
+	}
+	if t.owner() != by {
+		return
+	}
+	t.reported, t.step = max(t.reported, x.Time), cmp.Or(s.step, t.step)
+	switch {
+	case s.up && x.Value != 1:
+		t.failed = max(t.failed, x.Time)
+	case !s.report && !x.Stale:
+		t.last = max(t.last, x.Time)
+	}
+}
+
+// mayBeCopy reports whether the owner is likely to send what another server has scraped. Without
+// labels that name a pair, they may be of two pairs.
+func (t *target) mayBeCopy(of *server) bool {
+	return t.scraped && (t.pair != 0 || slices.Contains(t.owner().twins, of))
+}
+
+// isRelabelled reports whether the owner scrapes the target under labels that a server does not have, as in the
+// rollout of a configuration. The server's series are then copies, although their labels differ. last is the
+// time of the owner's newest scrape.
+func (t *target) isRelabelled(owner, other *server, clock int64, timing timing) (last int64, _ bool) {
+	if !slices.Contains(owner.twins, other) {
+		return never, false
+	}
+	for _, up := range t.ups {
+		tail := up.tail()
+		if tail == nil || tail.by != owner || tail.marked || clock-tail.last.T > timing.horizon(up.step) {
+			continue
+		}
+		if theirs := up.senderOf(other); theirs == nil || theirs.ended || clock-theirs.last > timing.patience(up.step) {
+			return tail.last.T, true
+		}
+	}
+	return never, false
+}
