@@ -15,7 +15,7 @@ define_suites() {
 	local node=./internal/node reader=./internal/read/reader decoders
 	local faults='need iproute2 nftables strace e2fsprogs mount && make SEED={seed}'
 	local soak='QUORATE_SOAK=1 QUORATE_SEED={seed}'
-	local models='EveryKeptPoint|RetentionsThatChange|RepeatedQueries|^TestSimulation$'
+	local models='EveryKeptPoint|RetentionsThatChange|RepeatedQueries|LikeOnePrometheus|FleetsOfOTLP|^TestSimulation$'
 	decoders=$(changed_decoders)
 
 	suite ci always '.ci/run'
@@ -31,7 +31,7 @@ define_suites() {
 	suite kubernetes 'packaging/helm packaging/kubernetes tools/kubernetes' 'make test-kubernetes'
 	suite arm64 '*.s *_amd64.go tsdbshard/chunk tsdbshard/summary tsdbshard/internal/checksum' 'need qemu-user && make arm64'
 	suite moving 'cmd/quorate/import* internal/transfer/blockmerge internal/transfer/interchange internal/transfer/tsdbblock' 'make moving'
-	suite ha-pair 'internal/write/haclaim internal/write/hatracker' 'make ha-pair'
+	suite ha-pair 'internal/write/haclaim internal/write/hatracker internal/write/overlap' 'make ha-pair'
 
 	suite growth weekly 'make growth'
 	suite outage weekly 'need prometheus-alertmanager && make outage'

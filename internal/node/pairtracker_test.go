@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate"
+	"github.com/quorate/quorate/internal/cluster/router"
+	"github.com/quorate/quorate/internal/model/wire"
+	"github.com/quorate/quorate/internal/tenant/limits"
+	"github.com/quorate/quorate/internal/testing/testsize"
+	"github.com/quorate/quorate/internal/write/haclaim"
+	"github.com/quorate/quorate/internal/write/hatracker"
+	"github.com/quorate/quorate/metasvc"
+	"github.com/quorate/quorate/metasvc/clusterstate"
+	"github.com/quorate/quorate/metasvc/metatest"
+)
+
+// pairJudge is a tracker alone, with a list for a storage. It lives a story a hundred times as fast as a node.
+type pairJudge struct {
+	*hatracker.Tracker
+
+	t      *testing.T
+	config hatracker.Config
+	now    int64
+	stored []pairSample
+}
+
+func newPairJudge(t *testing.T) *pairJudge {
+	t.Helper()
+	leader := metatest.NewClusterIn(t, quorate.NewestFormat)
+	leader.Must(t, clusterstate.CreateTenant{Name: "acme", Policy: 1})
+	client, err := metasvc.OpenClient(t.Context(), metasvc.ClientConfig{StateMachine: leader.Machine, Leader: leader})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, client.Close()) })
+	require.NoError(t, client.ConfirmMap(t.Context()))
+	j := &pairJudge{t: t}
+	j.config = hatracker.Config{
+		Metadata: router.ClientMeta{Client: client}, Now: func() time.Time { return time.UnixMilli(j.now) }, Append: j.append,
+		Querier: func(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+			return pairStore(j.stored).Querier(mint, maxt)
+		},
+	}
+	j.restart()
+	return j
+}
+
+func (j *pairJudge) restart() {
+	var err error
+	j.Tracker, err = hatracker.New(j.config)
+	require.NoError(j.t, err)
+}
+
+func (j *pairJudge) append(_ context.Context, _ quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
+	for i := range in.Series {
+		canonical, err := in.Labels.CanonicalLabels(nil, i)
+		require.NoError(j.t, err)
+		var series labels.ScratchBuilder
+		for it := wire.IterLabels(canonical); it.Next(); {
+			series.Add(string(it.Name()), string(it.Value()))
+		}
+		from, to := in.RowsOf(i)
+		for at := from.FloatEnd; at < to.FloatEnd; at++ {
+			j.stored = append(j.stored, pairSample{series.Labels(), in.Timestamps[at], in.Values[at]})
+		}
+	}
+	return wire.WriteResult{}, nil
+}
+
+func (j *pairJudge) send(e pairEvent) {
+	r := &haclaim.Request{Tenant: 1, Options: limits.Defaults().Pairs}
+	var all []labels.Labels
+	r.LabelsOf = func(i int) (canonical []byte, _ error) {
+		all[i].Range(func(l labels.Label) { canonical = wire.AppendLabel(canonical, l.Name, l.Value) })
+		return canonical, nil
+	}
+	for _, x := range e.samples {
+		series := labels.NewBuilder(x.series).Set("cluster", "eu").Labels()
+		i := slices.IndexFunc(all, func(other labels.Labels) bool { return labels.Equal(other, series) })
+		if i < 0 {
+			i, all = len(all), append(all, series)
+			canonical, _ := r.LabelsOf(i)
+			r.Series = append(r.Series, haclaim.Series{Position: i, Hash: haclaim.Hash(1, canonical, &r.Options), Cluster: "eu", Replica: fmt.Sprint(e.server)})
+		}
+		r.Series[i].Samples = append(r.Series[i].Samples, haclaim.Sample{Time: x.t, Value: x.v, Stale: value.IsStaleNaN(x.v)})
+	}
+	require.NoError(j.t, j.Decide(j.t.Context(), r))
+	for i, s := range r.Series {
+		stored := slices.DeleteFunc(s.Samples, func(x haclaim.Sample) bool { return x.Fate != haclaim.Store })
+		for _, x := range slices.Concat(s.Rescued, stored) {
+			j.stored = append(j.stored, pairSample{all[i], x.Time, x.Value})
+		}
+	}
+}
+
+// pass lets the time pass until a moment.
+func (j *pairJudge) pass(until int64) {
+	for j.now+pairSecond <= until {
+		j.now += pairSecond
+		j.Sweep(j.t.Context())
+	}
+}
+
+func TestProtocol28TheTrackerJoinsAPairLikeOnePrometheus(t *testing.T) {
+	t.Parallel()
+	for round := range testsize.Rounds(t, 300) {
+		seed := testsize.Seed(t, uint64(round))
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			story, j := newPairStory(rand.New(rand.NewPCG(seed, 28)), "restart"), newPairJudge(t)
+			for _, e := range story.events {
+				j.pass(e.at)
+				if e.mishap != "" {
+					j.restart()
+					continue
+				}
+				j.send(e)
+				if e.repeated {
+					j.send(e)
+				}
+			}
+			j.pass(j.now + pairWindow)
+			story.check(t, story.graphOf(t, j.stored), j.stored)
+		})
+	}
+}
