@@ -71,7 +71,7 @@ faults: ## a cluster under random faults for DURATION; needs root (docs/reliabil
 mutants: ## expect the faults to find each guard that is switched off; needs root
 	$(FAULTS) -run='^TestMutants$$/($(ONLY))'
 
-ha-pair: ## two real Prometheus servers with default intervals, each killed in turn, also behind a vmagent; a quarter of an hour
+ha-pair: ## two real Prometheus servers with default intervals, each killed in turn, also behind a vmagent and with a hanging request; a quarter of an hour
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -parallel=4 -v -run=^TestAPairWithDefaultIntervals .
 
 backlog: ## a real Prometheus is cut off, and then delivers everything under tight limits; half an hour

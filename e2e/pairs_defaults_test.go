@@ -46,7 +46,7 @@ func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: c.nodes[i].address, Shop: shop.address, Replica: replica,
 				})
 			}
-			let(t, 2*time.Minute) // the first scrapes of a series may be stored from both servers
+			let(t, 2*time.Minute) // until both have scraped all targets
 			start := time.Now()
 			let(t, 4*time.Minute)
 			for round, elected := 1, c.electedPrometheus(t, ""); round <= 2; round++ {
@@ -65,14 +65,15 @@ func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 	}
 }
 
-// expectGaps checks that each target changes its server once for each failover, within maxGap.
+// expectGaps checks that each target changes its server once for each failover, within maxGap. One
+// that the other server has scraped first misses the first failover.
 func (c *cluster) expectGaps(t *testing.T, servers map[string]*realPrometheus, targets int, start time.Time, failovers int, maxGap time.Duration) {
 	t.Helper()
 	var gaps []time.Duration
 	for target := range targets {
 		selector := fmt.Sprintf(`up{target="%d"}`, target)
 		switches, gap := compareScrapes(t, c, servers, selector, start)
-		if gaps = append(gaps, gap); switches != failovers || gap > maxGap {
+		if gaps = append(gaps, gap); switches < failovers-1 || switches > failovers || gap > maxGap {
 			t.Errorf("%s changes its server %d times, want %d; its longest gap is %v, want at most %v", selector, switches, failovers, gap, maxGap)
 		}
 	}

@@ -38,7 +38,7 @@ func TestAPairWithDefaultIntervalsKeepsUpBehindAVmagent(t *testing.T) {
 					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: relay, Shop: shop.address, Replica: replica,
 				})
 			}
-			let(t, 2*time.Minute) // the first scrapes of a series may be stored from both servers
+			let(t, 2*time.Minute) // until both have scraped all targets
 			start := time.Now()
 			watch := func(phase string, d time.Duration, elections int) {
 				lags := c.relayLags(t, d)

@@ -36,7 +36,7 @@ func TestAPairOfPrometheusServersIsStoredOnce(t *testing.T) {
 	}
 
 	switches, longest := compareScrapes(t, c, servers, `up{job="shop"}`, start)
-	if switches != rounds {
+	if switches < rounds-1 || switches > rounds { // the other server may have scraped it first
 		t.Errorf("the stored samples change between the servers %d times, want %d", switches, rounds)
 	}
 	if longest > failover+5*time.Second {
