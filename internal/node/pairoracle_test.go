@@ -77,12 +77,14 @@ func (s *pairStory) check(t *testing.T, graph func(string) pairGraph, stored []p
 			window int64
 			// slack is by how much a value may differ from those of the servers.
 			slack float64
+			// truth is the value of the target itself. Two servers together may see more of it than each.
+			truth float64
 		}{
 			// Where the server changes, so does the clock. Within a window, that adds or takes the requests of the skew.
-			{`rate(requests_total{instance=%q}[3m])`, pairWindow, 10 * float64(2*s.skew()+2*s.step) / float64(pairWindow)},
-			{`histogram_quantile(0.99, rate(seconds_bucket{instance=%q}[3m]))`, pairWindow, 0.0005},
-			{`sum(workers{instance=%q})`, 0, 0},
-			{`absent(job_running{instance=%q})`, 0, 0},
+			{`rate(requests_total{instance=%q}[3m])`, pairWindow, 10 * float64(2*s.skew()+2*s.step) / float64(pairWindow), 10},
+			{`histogram_quantile(0.99, rate(seconds_bucket{instance=%q}[3m]))`, pairWindow, 0.0005, 0},
+			{`sum(workers{instance=%q})`, 0, 0, 0},
+			{`absent(job_running{instance=%q})`, 0, 0, 0},
 		} {
 			expression := fmt.Sprintf(question.form, g.name)
 			got, wants := graph(expression), [2]pairGraph{own[0](expression), own[1](expression)}
@@ -90,6 +92,9 @@ func (s *pairStory) check(t *testing.T, graph func(string) pairGraph, stored []p
 				got, wants = s.invert(got), [2]pairGraph{s.invert(wants[0]), s.invert(wants[1])}
 			}
 			for at := int64(0); at < s.length-s.skew()-s.step; at += pairGrid {
+				if question.truth > 0 && math.Abs(got[at]-question.truth) <= question.slack && !g.down.meets(pairSpan{at - pairWindow, at}) && g.known.has(at) {
+					continue
+				}
 				if why := s.disagreement(g, at, question.window, question.slack, got, wants); why != "" {
 					t.Fatalf("%s at %d: %s\n%s\n%s", expression, at, why, strings.Join(s.notes, "\n"), s.describe(g, stored, at))
 				}
@@ -114,7 +119,7 @@ func (s *pairStory) invert(absent pairGraph) pairGraph {
 func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64, got pairGraph, wants [2]pairGraph) string {
 	near := s.step + s.skew() + pairGrid
 	reach := pairSpan{at - cmp.Or(window, pairLookback) - near, at + near}
-	if s.isTorn(g, reach, window) || s.isForgottenInFailover(g, reach) || s.hidesSkew(reach) {
+	if s.isTorn(g, reach, window) || s.isForgottenInFailover(g, reach) || s.hidesSkew(reach) || s.failsWhileOtherIsLate(g, reach) || s.beginsLate(g, reach) {
 		return ""
 	}
 	low, high, mayLack, witnesses := math.Inf(1), math.Inf(-1), false, 0
@@ -158,7 +163,8 @@ func (s *pairStory) isTorn(g *pairTarget, within pairSpan, window int64) bool {
 		if lost.to-lost.from > 6*pairSecond || window > 0 && s.skew() > 0 {
 			return lost.meets(within)
 		}
-		return window > 0 && (lost.meets(pairSpan{within.from, within.from + edge}) || lost.meets(pairSpan{within.to - edge, within.to}))
+		isYoung := within.has(g.known.from) || within.has(g.down.to)
+		return window > 0 && (isYoung && lost.meets(within) || lost.meets(pairSpan{within.from, within.from + edge}) || lost.meets(pairSpan{within.to - edge, within.to}))
 	})
 }
 
@@ -166,9 +172,27 @@ func (s *pairStory) isTorn(g *pairTarget, within pairSpan, window int64) bool {
 // The first scrapes of a target count too, because they do not show whose they are.
 func (s *pairStory) isForgottenInFailover(g *pairTarget, within pairSpan) bool {
 	for _, p := range s.servers {
-		for _, outage := range slices.Concat(p.dead, p.failing[g.name], []pairSpan{g.known}) {
+		for _, outage := range slices.Concat(p.dead, p.failing[g.name], []pairSpan{g.known, g.down}) {
 			failover := pairSpan{outage.from - s.step - s.skew(), outage.from + 100*pairSecond + 2*s.step}
 			if anyMeets(s.forgotten, failover) && failover.meets(within) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(s.forgotten, func(at pairSpan) bool {
+		shards := slices.Concat(s.servers[0].late[:], s.servers[1].late[:])
+		anySends := slices.ContainsFunc(shards, func(late []pairSpan) bool { return !anyMeets(late, at) })
+		lately := pairSpan{at.from - 40*pairSecond - s.step, at.to}
+		return anySends && anyMeets(slices.Concat(shards...), lately) && lately.meets(within)
+	})
+}
+
+// beginsLate reports whether the series of a target begin while requests are late for over a minute. The other
+// server's samples are then stored, as those of a series that only that one has.
+func (s *pairStory) beginsLate(g *pairTarget, within pairSpan) bool {
+	for _, late := range slices.Concat(slices.Concat(s.servers[0].late[:]...), slices.Concat(s.servers[1].late[:]...)) {
+		for _, begin := range []int64{g.known.from, g.down.to} {
+			if late.from < begin+2*s.step && late.to > begin+60*pairSecond-s.skew() && within.meets(pairSpan{begin, late.to}) {
 				return true
 			}
 		}
@@ -186,6 +210,19 @@ func (s *pairStory) hidesSkew(within pairSpan) bool {
 	for _, p := range s.servers {
 		for _, late := range slices.Concat(p.late[:]...) {
 			if late.to += 3 * s.step; 2*s.skew() > s.step && anyMeets(starts, late) && late.meets(within) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// failsWhileOtherIsLate reports whether one server ends the series while the other's samples are overdue. That looks like the death of both.
+func (s *pairStory) failsWhileOtherIsLate(g *pairTarget, within pairSpan) bool {
+	for i, p := range s.servers {
+		for _, failing := range p.failing[g.name] {
+			failing.to += s.step
+			if failing.meets(within) && anyMeets(slices.Concat(s.servers[1-i].late[:]...), failing) {
 				return true
 			}
 		}

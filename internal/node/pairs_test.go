@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/testing/testwait"
 )
 
-// The servers send to different nodes, and each series is judged by the leader of its set. Then one node ends.
+// The servers send to different nodes, and each target is judged by the leader of one set. Then one node ends.
 func TestProtocol28APairIsStoredOnceThroughAnyNodes(t *testing.T) {
 	t.Parallel()
 	testserver.Allow503(t)
@@ -34,7 +34,7 @@ func TestProtocol28APairIsStoredOnceThroughAnyNodes(t *testing.T) {
 		at := start.Add(time.Duration(round)*step + time.Duration(value)*time.Second)
 		for target := range targets {
 			for _, metric := range metrics {
-				fmt.Fprintf(&lines, "%s{cluster=\"eu\",__replica__=%q,instance=\"%d\"} %d %d\n", metric, server, target, value, at.UnixMilli())
+				fmt.Fprintf(&lines, "%s{cluster=\"eu\",__replica__=%q,instance=\"%s-%d\"} %d %d\n", metric, server, metric, target, value, at.UnixMilli())
 			}
 		}
 		status, text := n.client().Request(t, http.MethodPost, "/api/v1/import/prometheus", strings.NewReader(lines.String()))

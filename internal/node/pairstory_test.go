@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
@@ -236,10 +237,9 @@ func (p *pairServer) scrape(g *pairTarget, at int64, live map[*pairTarget]map[st
 		values["up"] = 1
 	}
 	add := func(key string, v float64) {
-		var metric, bound string
-		_, _ = fmt.Sscan(key, &metric, &bound)
-		series := labels.NewBuilder(labels.FromStrings("__name__", metric, "job", "shop", "instance", g.name)).Set("le", bound)
-		samples = append(samples, pairSample{series.Labels(), at + p.skew, v})
+		metric, bound, _ := strings.Cut(key, " ")
+		series := labels.FromStrings("__name__", metric, "instance", g.name, "job", "shop", "le", bound)
+		samples = append(samples, pairSample{series.WithoutEmpty(), at + p.skew, v})
 	}
 	for key, v := range values {
 		add(key, v)

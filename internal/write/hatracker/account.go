@@ -90,7 +90,7 @@ func (a *account) judgeAll(q *question, h *hearing) (unread []*claim) {
 		c := &q.claims[i]
 		s := a.find(c.hash, h.previous)
 		switch {
-		case s != nil && q.rejected:
+		case s != nil && q.rejected && !s.admitted:
 			a.forget(s)
 		case len(c.samples) == 0:
 			c.standby = s != nil && s.isOwnedByAnother(c.replica)
@@ -100,9 +100,6 @@ func (a *account) judgeAll(q *question, h *hearing) (unread []*claim) {
 				unread = append(unread, c)
 			}
 		}
-	}
-	if q.rejected {
-		a.dropForgotten()
 	}
 	if h.overdue {
 		a.changeServers(q, h)
@@ -146,7 +143,7 @@ func (a *account) find(hash uint64, previous *sender) *series {
 func (a *account) targetOf(origin haclaim.Origin) *target {
 	t := a.targets[origin.Target]
 	if t == nil {
-		t = &target{pair: origin.Pair, scraped: origin.Scraped, last: never, reported: never, begun: never, failed: never}
+		t = &target{key: origin.Target, pair: origin.Pair, scraped: origin.Scraped, last: never, reported: never, begun: never, failed: never}
 		a.targets[origin.Target] = t
 		a.charge(targetBytes)
 	}
@@ -185,6 +182,10 @@ func (a *account) judge(q *question, s *series, c *claim, h *hearing) (done bool
 		s = a.add(c.hash, haclaim.OriginOf(c.labels, q.clusterLabel))
 		s.expires = h.now + h.timing.reach(0)
 	}
+	me := s.senderNamed(c.replica)
+	if me == nil && c.labels == nil && !h.imported { // its first samples may have to be stored by the sweep
+		return false
+	}
 	if !s.target.hasRead(c.around(h.timing.patience(0))) {
 		return false
 	}
@@ -194,7 +195,6 @@ func (a *account) judge(q *question, s *series, c *claim, h *hearing) (done bool
 			a.judgeImport(s, c, h)
 			return
 		}
-		me := s.senderNamed(c.replica)
 		if me == nil {
 			me = s.addSender(a.serverOf(s.target, c.replica, h.now), c.samples[0].Time, h.now)
 		}
@@ -223,6 +223,7 @@ func (a *account) judgeImport(s *series, c *claim, h *hearing) {
 	for i := range c.samples {
 		c.samples[i].Fate = s.fill(&me, &c.samples[i], h)
 	}
+	s.admitted, s.granted = s.granted, true
 }
 
 func (s *series) isOwnedByAnother(replica name) bool {
@@ -255,27 +256,24 @@ func (a *account) keepLabels(s *series, labels []byte) {
 	}
 }
 
-// forget removes a series, except from the lists of its target.
+// forget removes a series, and its target with the last one.
 func (a *account) forget(s *series) {
+	t := s.target
 	delete(a.series, s.hash)
 	a.charge(-s.bytes())
 	if len(s.runs) == 0 {
 		a.unstored--
 	}
-	s.forgotten, s.labels = true, nil
-	clear(s.senders) // or it would keep other series in memory
-}
-
-// dropForgotten removes forgotten series from their targets, and the targets that have no others.
-func (a *account) dropForgotten() {
+	*s = series{forgotten: true}
+	if t.forgotten++; 8*t.forgotten < len(t.series) { // so that a large target is seldom copied
+		return
+	}
 	isForgotten := func(s *series) bool { return s.forgotten }
-	for key, t := range a.targets {
-		t.series, t.ups = slices.DeleteFunc(t.series, isForgotten), slices.DeleteFunc(t.ups, isForgotten)
-		if len(t.series) == 0 {
-			delete(a.targets, key)
-			delete(a.waiting, t)
-			a.charge(-targetBytes)
-		}
+	t.series, t.ups, t.forgotten = slices.DeleteFunc(t.series, isForgotten), slices.DeleteFunc(t.ups, isForgotten), 0
+	if len(t.series) == 0 {
+		delete(a.targets, t.key)
+		delete(a.waiting, t)
+		a.charge(-targetBytes)
 	}
 }
 
@@ -298,7 +296,6 @@ func (a *account) expire(now int64) {
 			used[s.runs[i].by] = true
 		}
 	}
-	a.dropForgotten()
 	servers := len(a.servers)
 	maps.DeleteFunc(a.servers, func(_ serverKey, s *server) bool { return !used[s] })
 	a.charge(int64(len(a.servers)-servers) * serverBytes)

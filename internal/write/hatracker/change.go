@@ -22,7 +22,8 @@ type handover struct {
 // change begins a server's turn, because the samples of the source of one series are overdue. The turn begins after
 // all that is stored, and where no counter falls. It reports false if it waits for samples that show that time.
 func (t *target) change(to, source *server, overdue *series, clock int64, h *hearing) bool {
-	if t.tried == h {
+	const manySeries = 10_000 // are looked at only once a second
+	if t.tried == h || t.tried != nil && len(t.series) > manySeries && h.now-t.tried.now < sweepEvery.Milliseconds() {
 		return false
 	}
 	o := handover{to: to, step: cmp.Or(overdue.stepOf(overdue.senderOf(to)), usualStep), until: never}

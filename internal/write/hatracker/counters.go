@@ -49,11 +49,14 @@ func (r *run) collides(earlier, later point, step int64, falls bool) bool {
 // sample's own server has seen it. If only the other one has, the sample is from before that reset.
 func (s *series) collidesWithTail(me *sender, x *haclaim.Sample, step int64) bool {
 	tail := s.tail()
-	if tail == nil || tail.takes(me.server, x.Time) {
+	if tail == nil || s.isOwn(tail, me, x.Time) {
 		return false
 	}
 	lately := tail.last.T - overlap.SafeDistance(step)
 	ownReset, storedReset := lately < me.fell && me.fell <= x.Time, lately < s.trend.fell
+	if tail.by == nil && storedReset { // the server may have sent its reset to the judge before
+		ownReset = true
+	}
 	falls := s.trend.falls(tail.last.V, x.Value)
 	if ownReset != storedReset {
 		falls = storedReset && (s.trend.named || falls)

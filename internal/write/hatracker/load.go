@@ -3,6 +3,7 @@ package hatracker
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
@@ -38,20 +39,31 @@ func (t *target) unread(until int64) {
 	}
 }
 
-// toRead returns what must be read to judge a claim, and its server's next ones. The target is nil if nothing must.
+// unreadFor returns the next span that must be read to judge a claim, and its server's next ones. The present comes first.
+func (t *target) unreadFor(c *claim, h *hearing) (_ span, needed bool) {
+	const readAhead = int64(time.Hour / time.Millisecond)
+	reach := h.timing.reach(0)
+	present, around := span{h.now - reach, forever}, c.around(reach) // this node judges all later samples
+	switch {
+	case t.hasRead(c.around(h.timing.patience(0))):
+		return span{}, false
+	case around.to+readAhead >= present.from:
+		return span{min(around.from, present.from), forever}, true
+	case !t.hasRead(span{forever, forever}):
+		return present, true
+	}
+	return span{around.from, around.to + readAhead}, true
+}
+
+// toRead is unreadFor for a claim with labels. The target is nil if nothing must be read.
 func (a *account) toRead(q *question, c *claim, h *hearing) (*target, span) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	t := a.targetOf(haclaim.OriginOf(c.labels, q.clusterLabel))
-	if t.hasRead(c.around(h.timing.patience(0))) {
-		return nil, span{}
+	if within, needed := t.unreadFor(c, h); needed {
+		return t, within
 	}
-	within := c.around(h.timing.reach(0))
-	within.to += haclaim.MaxDistance
-	if within.to > h.now-maxBacklog {
-		within = span{min(within.from, h.now-h.timing.reach(0)), forever} // this node judges all later samples
-	}
-	return t, within
+	return nil, span{}
 }
 
 // load takes in the series of a target, with their samples within a span.
@@ -61,7 +73,7 @@ func (a *account) load(q *question, t *target, within span, set storage.SeriesSe
 	var stored []overlap.Sample
 	for set.Next() {
 		it, stored = set.At().Iterator(it), stored[:0]
-		for kind := it.Seek(within.from); kind != chunkenc.ValNone; kind = it.Next() {
+		for kind := it.Seek(within.from); kind != chunkenc.ValNone && it.AtT() <= within.to; kind = it.Next() {
 			stored = append(stored, overlap.SampleAt(it, kind))
 		}
 		if err := it.Err(); err != nil {
@@ -91,6 +103,9 @@ func (a *account) loadSeries(hash uint64, origin haclaim.Origin, stored []overla
 		s = a.add(hash, origin)
 	}
 	a.update(s, func() { s.load(stored, h.timing) })
+	if len(stored) > 0 {
+		s.granted, s.admitted = true, true
+	}
 	s.expires = max(s.expires, h.now+h.timing.reach(s.step))
 }
 
@@ -106,14 +121,20 @@ func (t *target) resume() {
 		if !s.report {
 			t.last = max(t.last, s.last())
 		}
-		if r := s.runAt(len(s.runs) - 2); r != nil && !r.isOf(nil, tail.last.T) && (after == nil || tail.first.T > after.first.T) {
-			before, after = r, tail
+		if s.hasChangedServer() && (after == nil || tail.first.T > after.first.T) {
+			before, after = &s.runs[len(s.runs)-2], tail
 		}
 	}
 	for _, s := range t.series {
 		lags := after != nil && s.last() < after.first.T && before.isOf(nil, s.last())
 		s.resumed = len(s.runs) > 0 && !s.tail().marked && !lags
 	}
+}
+
+// hasChangedServer reports whether the last two runs that were read have different rhythms.
+func (s *series) hasChangedServer() bool {
+	before := s.runAt(len(s.runs) - 2)
+	return before != nil && !before.isOf(nil, s.last())
 }
 
 // load takes in stored samples, as far as the runs lack them.
@@ -123,8 +144,8 @@ func (s *series) load(stored []overlap.Sample, t timing) {
 	isNew, added := len(s.runs) == 0, false
 	for i, x := range stored {
 		at, p, stale := s.search(x.T), point{x.T, x.V}, value.IsStaleNaN(x.V)
-		if isNew && i > 0 {
-			s.trend.observe(stored[i-1].V, x.V, x.T)
+		if isNew && at > 0 {
+			s.trend.observe(s.runs[at-1].last.V, x.V, x.T)
 		}
 		switch {
 		case at < len(s.runs) && s.runs[at].first.T <= x.T:

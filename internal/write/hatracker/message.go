@@ -9,11 +9,13 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/base/cursor"
 	"github.com/quorate/quorate/internal/cluster/router"
-	"github.com/quorate/quorate/internal/tenant/limits"
 	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
 // docs/internals/format/rpc.md describes the bytes of a question and its answer.
+
+// usualClusterLabel stands in for that of the tenant in questions that are not by target, which cannot carry one.
+const usualClusterLabel = "cluster"
 
 // flags packs up to eight conditions into a byte, the first one into the lowest bit.
 func flags(conditions ...bool) (b byte) {
@@ -57,7 +59,7 @@ func readQuestion(b []byte) (_ *question, giveBack func(), _ error) {
 	if q.byTarget {
 		q.clusterLabel = in.String()
 	} else {
-		q.clusterLabel = limits.Defaults().Pairs.ClusterLabel
+		q.clusterLabel = usualClusterLabel
 		in.Uvarint()
 		in.Uvarint()
 	}

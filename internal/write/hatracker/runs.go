@@ -116,7 +116,8 @@ func (s *series) isOwn(r *run, me *sender, t int64) bool {
 func (s *series) hasRoom(before, after *run, me *sender, x *haclaim.Sample, h *hearing) bool {
 	step, p := cmp.Or(s.stepOf(me), usualStep), point{x.Time, x.Value}
 	ownBefore, ownAfter := s.isOwn(before, me, x.Time), s.isOwn(after, me, x.Time)
-	if _, until := s.sourceAt(me, x.Time); x.Time > until {
+	source, until := s.sourceAt(me, x.Time)
+	if x.Time > until {
 		return false
 	}
 	if after != nil && after.marked && after.first.T == after.last.T && ownBefore { // nothing but another server's marker
@@ -125,13 +126,18 @@ func (s *series) hasRoom(before, after *run, me *sender, x *haclaim.Sample, h *h
 	if x.Stale {
 		return ownBefore && (after == nil || after.first.T-x.Time > h.timing.horizon(step))
 	}
-	if !ownBefore && !ownAfter && !s.isGap(before, after, x.Time, step, h) {
+	isItsTurn := source == me.server && until != forever
+	if !ownBefore && !ownAfter && !isItsTurn && !s.isGap(before, after, x.Time, step, h) {
 		return false
 	}
 	if before != nil && !ownBefore && before.collides(before.last, p, step, s.trend.falls(before.last.V, p.V)) {
 		return false
 	}
-	return after == nil || ownAfter || !after.collides(p, after.first, step, s.trend.falls(p.V, after.first.V))
+	if after == nil || ownAfter {
+		return true
+	}
+	resetsTwice := before != nil && s.trend.falls(before.last.V, p.V) && after.first.V >= before.last.V // the other server has yet to see it
+	return !after.collides(p, after.first, step, resetsTwice || s.trend.falls(p.V, after.first.V))
 }
 
 // isGap reports whether other servers' runs have left a time free.

@@ -132,5 +132,17 @@ func (me *sender) dropUntil(t int64) {
 	if n > 0 && n == len(me.held) && me.ended {
 		n--
 	}
-	me.held = slices.Delete(me.held, 0, n)
+	me.drop(n)
+}
+
+// drop drops the first n held samples. The memory of a long list is freed with its last one.
+func (me *sender) drop(n int) {
+	const short = 8
+	if cap(me.held) <= short {
+		me.held = slices.Delete(me.held, 0, n)
+		return
+	}
+	if me.held = me.held[n:]; len(me.held) <= short/2 {
+		me.held = slices.Clone(me.held)
+	}
 }

@@ -21,6 +21,8 @@ type series struct {
 	up, report bool
 	// resumed means that its stored server was still its source when it was read.
 	resumed bool
+	// granted means that a request was to store it, and admitted that no limit has rejected it then.
+	granted, admitted bool
 	// forgotten means that it has left the table, as it does at the time expires of the node's clock.
 	forgotten bool
 	expires   int64
@@ -51,6 +53,9 @@ func (s *series) judge(c *claim, me *sender, h *hearing) {
 	}
 	for i := range c.samples {
 		c.samples[i].Fate = s.judgeSample(me, &c.samples[i], h)
+	}
+	if c.samples[len(c.samples)-1].Fate == haclaim.Store {
+		s.admitted, s.granted = s.granted, true
 	}
 	s.answer(c, me, h)
 }
@@ -106,6 +111,9 @@ func (s *series) judgeSample(me *sender, x *haclaim.Sample, h *hearing) haclaim.
 	if s.isEarlyCopy(me, x.Time, h) {
 		return haclaim.Drop
 	}
+	if tail := s.tail(); me.last == never && tail != nil && x.Time > tail.last.T && x.Value < tail.last.V/2 {
+		me.fell = x.Time // no clock explains that, so its values from before were higher too
+	}
 	isNewest := me.note(x, h.now)
 	if isNewest && x.Stale {
 		s.settleOthers(me, h)
@@ -133,7 +141,7 @@ func (s *series) isEarlyCopy(me *sender, t int64, h *hearing) bool {
 
 // offer returns the fate of a sample that is later than all stored ones. One that is held counts as dropped.
 func (s *series) offer(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
-	if x.Stale && s.isEndedByAnother(me) {
+	if x.Stale && s.isEndedByAnother(me) && (len(me.held) == 0 || me.held[0].Time-s.last() <= h.timing.horizon(s.step)) {
 		me.held = me.held[:0]
 		return haclaim.Drop
 	}
@@ -173,7 +181,7 @@ func (s *series) settle(me *sender, clock int64, h *hearing) {
 		if fate == haclaim.Undecided {
 			return
 		}
-		me.held = slices.Delete(me.held, 0, min(len(me.held), 1))
+		me.drop(min(len(me.held), 1))
 		if fate == haclaim.Store {
 			h.released = append(h.released, x)
 		}
@@ -201,23 +209,34 @@ func (s *series) decide(me *sender, x *haclaim.Sample, clock int64, h *hearing) 
 		return s.accept(me, x, clock, h)
 	case source == nil:
 		return s.adopt(me, x, clock, h)
-	case x.Stale && source == &s.target.stranger && me.hasWaited(x.Time, clock, s.step, h): // the judge before may have held the source's
-		return s.accept(me, x, clock, h)
+	case source == &s.target.stranger && s.mayBeAlone(x):
+		if me.hasWaited(x.Time, clock, s.step, h) {
+			return s.accept(me, x, clock, h)
+		}
 	case s.takeOver(me, source, clock, h):
 		return s.decide(me, x, clock, h)
 	}
 	return haclaim.Undecided
 }
 
+// mayBeAlone reports whether a sample may have to be stored though its server is not known to be that of the stored ones.
+// Irregular times do not show that, and the judge before may have held the other server's marker.
+func (s *series) mayBeAlone(x *haclaim.Sample) bool {
+	return x.Stale || s.tail().isAnonymous() && len(s.senders) == 1
+}
+
 // awaitsOwner reports whether the owner of the target has yet to show if it sends the series. Its shards
 // send a backlog at different paces, so only the node's clock tells that.
 func (s *series) awaitsOwner(me *sender, at int64, h *hearing) bool {
 	t := s.target
-	if len(t.turns) == 0 || t.owner() == me.server || s.senderOf(t.owner()) != nil {
+	if len(t.turns) == 0 || t.owner() == me.server {
 		return false
 	}
-	last := t.turns[len(t.turns)-1]
-	if last.first && !s.isInOwnersRhythm() && !(len(s.runs) == 0 && t.mayBeCopy(me.server)) {
+	if owner := s.senderOf(t.owner()); owner != nil && !(owner.gone && owner.ended) {
+		return false
+	}
+	last, isNew := t.turns[len(t.turns)-1], len(s.runs) == 0 || s.tail().marked
+	if last.first && !s.isInOwnersRhythm() && !(isNew && t.mayBeCopy(me.server)) {
 		return false
 	}
 	return at > last.until && h.now-max(last.began, me.met) < h.timing.delay() && h.account.mayHoldNew()
@@ -239,7 +258,7 @@ func (s *series) sourceAt(me *sender, t int64) (_ *server, until int64) {
 	tail := s.tail()
 	for _, turn := range slices.Backward(s.target.turns) {
 		switch {
-		case !isSentBy(turn.server) && (turn.first || !s.isUnheard()):
+		case !isSentBy(turn.server) && (turn.first || !s.isUnheard() || s.senderOf(turn.server) != nil):
 		case turn.first && s.resumed && !s.isResumedBy(turn.server): // that needs a change of the whole target
 		case turn.from <= t:
 			return turn.server, until
@@ -248,11 +267,11 @@ func (s *series) sourceAt(me *sender, t int64) (_ *server, until int64) {
 		}
 	}
 	switch {
-	case tail == nil:
+	case tail == nil, tail.marked:
 		return nil, until
 	case isSentBy(tail.by):
 		return tail.by, until
-	case tail.by != nil, tail.marked:
+	case tail.by != nil:
 		return nil, until
 	case (s.resumed || len(s.target.turns) > 0) && (tail.isOf(me.server, t) || tail.isAnonymous() && me.preferred):
 		return me.server, until
@@ -297,8 +316,15 @@ func (s *series) takeOver(me *sender, source *server, clock int64, h *hearing) b
 	}
 	theirs := s.senderOf(source)
 	switch {
+	case len(s.runs) == 0 && clock-me.since > h.timing.horizon(step): // the source has sent nothing that could be stored
+		theirs.gone = true
+		return true
+	case len(s.runs) == 0:
+		return false
 	case t.owner() == me.server && t.turns[len(t.turns)-1].first && theirs != nil: // the judge before had not completed a change
 	case !isSilentSince(s.last()):
+		return false
+	case s.report && clock-t.last <= h.timing.horizon(step): // the other series decide, since this server's scrapes may fail
 		return false
 	case isSilentSince(t.last):
 	case theirs != nil && theirs.ended && theirs.last > t.failed: // it has ended only this series
@@ -322,7 +348,9 @@ func (s *series) adopt(me *sender, x *haclaim.Sample, clock int64, h *hearing) h
 	case clock-t.reported > h.timing.horizon(max(step, t.step)):
 		t.begin(turn{server: me.server, from: t.reported + 1, until: t.reported, began: h.now})
 	case !t.mayBeCopy(me.server), !h.account.mayHoldNew():
-	case clock-me.since <= h.timing.patience(step):
+	case t.failed > t.last && clock-me.since > h.timing.patience(step) && me.last > me.since+step: // only this server reaches the target
+		t.begin(turn{server: me.server, from: t.last + 1, until: t.last, began: h.now})
+	case clock-me.since <= h.timing.horizon(step):
 		return haclaim.Undecided
 	default:
 		if last, relabelled := t.isRelabelled(owner, me.server, clock, h.timing); relabelled {
@@ -342,7 +370,7 @@ func dropUntil(t int64, x *haclaim.Sample) haclaim.Fate {
 // accept returns the fate of a sample of the series' source.
 func (s *series) accept(me *sender, x *haclaim.Sample, clock int64, h *hearing) haclaim.Fate {
 	switch {
-	case !x.Stale && s.collidesWithTail(me, x, cmp.Or(s.stepOf(me), usualStep)):
+	case x.Stale && s.isEndedByAnother(me), !x.Stale && s.collidesWithTail(me, x, cmp.Or(s.stepOf(me), usualStep)):
 		return haclaim.Drop
 	case !x.Stale, !s.goesOnWithout(me, x.Time, clock, h):
 		s.advance(me, x, h)
@@ -376,12 +404,13 @@ func (s *series) advance(me *sender, x *haclaim.Sample, h *hearing) {
 	t, tail := s.target, s.tail()
 	s.step = cmp.Or(me.step, s.step)
 	t.note(s, me.server, x, h.now)
+	if tail != nil && !x.Stale {
+		s.trend.observe(tail.last.V, x.Value, x.Time)
+	}
 	switch {
 	case x.Stale:
 		me.gone = me.ended
-	case tail != nil && !tail.marked:
-		s.trend.observe(tail.last.V, x.Value, x.Time)
-	case x.Time > t.begun:
+	case (tail == nil || tail.marked) && x.Time > t.begun:
 		t.begun = x.Time
 		h.account.touch(t)
 	}
@@ -401,6 +430,7 @@ func (s *series) advance(me *sender, x *haclaim.Sample, h *hearing) {
 
 // holds reports whether the series holds any sample, and whether one is a server's last marker.
 func (s *series) holds() (samples, marker bool) {
+	samples = s.rescue != nil && s.rescue.by == nil
 	for i := range s.senders {
 		holds := len(s.senders[i].held) > 0
 		samples, marker = samples || holds, marker || holds && s.senders[i].ended
@@ -410,16 +440,22 @@ func (s *series) holds() (samples, marker bool) {
 
 // bytes returns about how much memory the series takes in a table.
 func (s *series) bytes() int64 {
-	const seriesBytes, runBytes, senderBytes, sampleBytes = 240, 56, 104, 56
+	const seriesBytes, runBytes, senderBytes = 240, 56, 104
 	n := seriesBytes + runBytes*(cap(s.runs)-1) + senderBytes*cap(s.senders) + len(s.labels)
 	for i := range s.senders {
-		n += sampleBytes * cap(s.senders[i].held)
-		for j := range s.senders[i].held {
-			n += len(s.senders[i].held[j].Histogram)
-		}
+		n += bytesOf(s.senders[i].held)
 	}
 	if s.rescue != nil {
-		n += sampleBytes * (1 + len(s.rescue.samples))
+		n += bytesOf(s.rescue.samples)
 	}
 	return int64(n)
+}
+
+func bytesOf(samples []haclaim.Sample) int {
+	const sampleBytes = 56
+	n := sampleBytes * cap(samples)
+	for i := range samples {
+		n += len(samples[i].Histogram)
+	}
+	return n
 }

@@ -126,25 +126,26 @@ func (t *table) read(ctx context.Context, q *question, claims []*claim, h *heari
 		return ctx.Err()
 	}
 	var querier storage.Querier
-	var open span
-	for _, c := range claims {
+	open := span{from: forever}
+	for len(claims) > 0 && ctx.Err() == nil {
+		c := claims[0]
 		target, within := a.toRead(q, c, h)
 		if target == nil {
+			claims = claims[1:]
 			continue
 		}
-		if querier == nil || !open.covers(within) {
+		if within.from < open.from {
 			var err error
-			open = span{within.from - h.timing.reach(0), min(within.to, h.now+longestStep)}
+			open = span{min(open.from, within.from-h.timing.reach(0)), h.now + longestStep}
 			if querier, err = t.querier(ctx, q.tenant, open.from, open.to); err != nil {
 				return err
 			}
 			defer querier.Close() //nolint:errcheck // only read from
-			open.to = within.to
 		}
-		hints := &storage.SelectHints{Start: within.from, End: min(within.to, h.now+longestStep)}
+		hints := &storage.SelectHints{Start: within.from, End: min(within.to, open.to)}
 		if err := a.load(q, target, within, querier.Select(ctx, false, hints, haclaim.TargetMatchers(c.labels, q.clusterLabel)...), h); err != nil {
 			return err
 		}
 	}
-	return nil
+	return ctx.Err()
 }

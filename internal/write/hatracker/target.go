@@ -25,9 +25,9 @@ func (s *server) clock(now int64) int64 { return s.newest + now - s.heard }
 
 // target has the series that change their server together.
 type target struct {
-	// pair and scraped are Pair and Scraped of its haclaim.Origin.
-	pair    uint64
-	scraped bool
+	// key, pair and scraped are Target, Pair and Scraped of its haclaim.Origin.
+	key, pair uint64
+	scraped   bool
 	// turns are in order of time. The server of the last one is the owner.
 	turns []turn
 	// read has the times for which its series have all stored samples.
@@ -45,6 +45,8 @@ type target struct {
 	stranger server
 	// series are all that the table has of the target, and ups those of the metric up.
 	series, ups []*series
+	// forgotten counts those that have left the table since. They are empty.
+	forgotten int
 }
 
 // turn is the time in which the series of a target are stored from one server, if that sends them.
@@ -80,8 +82,8 @@ func (t *target) begin(next turn) {
 func (t *target) note(s *series, by *server, x *haclaim.Sample, now int64) {
 	if len(t.turns) == 0 {
 		first := turn{server: by, from: never, until: never, began: now, first: true}
-		if tail := s.tail(); s.resumed && tail.step != 0 && len(s.runs) > 1 {
-			first.from, first.until = tail.first.T, s.runs[len(s.runs)-2].last.T
+		if tail := s.tail(); s.resumed && tail.step != 0 && s.hasChangedServer() {
+			first.from, first.until = tail.first.T, tail.first.T-tail.step/2
 		}
 		t.begin(first)
 	}

@@ -16,8 +16,6 @@ const (
 	usualStep = int64(time.Minute / time.Millisecond)
 	// longestStep is how long a series is remembered at most. Jobs with a longer interval are stored from every server.
 	longestStep = int64(130 * time.Minute / time.Millisecond)
-	// maxBacklog is the age up to which the first sight of a sample reads its series up to the present.
-	maxBacklog = int64(24 * time.Hour / time.Millisecond)
 )
 
 // timing is a failover time.

@@ -148,10 +148,11 @@ func (t *Tracker) Stored(ctx context.Context, r *haclaim.Request) {
 // questionOf returns a question without claims.
 func questionOf(r *haclaim.Request) *question {
 	failover := time.Duration(max(r.Options.Failover, limits.MinFailover))
-	return &question{
-		tenant: r.Tenant, timing: timing(failover.Milliseconds()), imported: r.Import,
-		byTarget: !r.Options.NeedsCluster, clusterLabel: r.Options.ClusterLabel,
+	q := &question{tenant: r.Tenant, timing: timing(failover.Milliseconds()), imported: r.Import, byTarget: !r.Options.NeedsCluster}
+	if q.clusterLabel = usualClusterLabel; q.byTarget {
+		q.clusterLabel = r.Options.ClusterLabel
 	}
+	return q
 }
 
 // fillClaims fills in a claim for each series of a request, which shares its samples. Only one with a marker gets labels.

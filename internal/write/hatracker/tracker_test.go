@@ -72,7 +72,48 @@ func TestARestartDropsNothingOfAnIrregularShard(t *testing.T) {
 		}
 		s.scrape("b", "m", at)
 	}
+	s.now += 2 * minute
+	s.Sweep(t.Context())
 	require.Equal(t, times, s.times("m"))
+}
+
+func TestARestartDropsNothingOfASenderThatThenStops(t *testing.T) {
+	s := newSite(t)
+	s.scrape("a", "up", 0)
+	for _, series := range []string{"x@host", "y@host"} {
+		s.write(requestOf("b", series, 0, 9*second, 28*second, 40*second))
+	}
+	s.restart()
+	s.scrape("b", "x@host", 47*second)
+	s.scrape("b", "y@host", 59*second)
+	s.now += 2 * minute
+	s.Sweep(t.Context())
+	require.Equal(t, "bbbbb", s.servers("x@host"))
+	require.Equal(t, "bbbbb", s.servers("y@host"))
+}
+
+func TestARestartDropsNoResetOfASingleServer(t *testing.T) {
+	s := newSite(t)
+	for i, at := range []int64{0, 9, 28, 40, 60, 81, 103} {
+		if i == 4 {
+			s.restart()
+		}
+		s.send("a", "m_total", at*second, []float64{900, 950, 990, 1000, 3, 9, 15}[i])
+	}
+	require.Equal(t, "aaaaaaa", s.servers("m_total"))
+}
+
+func TestTheOwnersMarkerForAnUnknownSeriesKeepsOutNoOtherServer(t *testing.T) {
+	s := newSite(t)
+	for i, at := range every(step, 0, 12*step) {
+		s.send("a", "up@host", at, 1)
+		s.send("b", "up@host", at+step/3, 1)
+		s.send("b", "m@host", at+step/3, 1)
+		if i == 1 {
+			s.send("a", "m@host", at+step/2, stale)
+		}
+	}
+	require.Regexp(t, `b{10}$`, s.servers("m@host"))
 }
 
 // A relay has several requests on their way, and repeats those that a restart has failed.
@@ -86,8 +127,9 @@ func TestARestartDropsNoLateSamplesOfASingleServer(t *testing.T) {
 		s.write(requestOf("a", "m", times[:5]...))
 		s.write(requestOf("a", "m", times[8:]...))
 		s.restart()
+		s.write(requestOf("a", "m", minute))
 		s.write(requestOf("a", "m", times[5:8]...))
-		require.Equal(t, times, s.times("m"), name)
+		require.Equal(t, append(times, minute), s.times("m"), name)
 	}
 }
 
@@ -251,12 +293,12 @@ func TestATrueResetDelaysNoFailover(t *testing.T) {
 
 func TestASeriesThatOnlyTheStandbyHasInATargetIsStored(t *testing.T) {
 	s := newSite(t)
-	for _, at := range every(step, 0, 8*step) {
+	for _, at := range every(step, 0, 9*step) {
 		s.send("a", "up@host", at, 1)
 		s.send("b", "up@host", at+step/3, 1)
 		s.send("b", "m@host", at+step/3, 1)
 	}
-	require.Equal(t, "bbbbbbbb", s.servers("m@host"))
+	require.Equal(t, "bbbbbbbbb", s.servers("m@host"))
 }
 
 func TestABacklogReadsItsTargetOnceAfterARestart(t *testing.T) {
