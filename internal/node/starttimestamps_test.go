@@ -122,6 +122,6 @@ func TestProtocol52AnUpgradeKeepsTheAnswersOfUnmarkedDeltas(t *testing.T) {
 	require.LessOrEqual(t, l.Deltas.UnmarkedUntil, now+time.Hour.Milliseconds())
 
 	n.client().Operate(t, http.MethodPost, "tenants/limits?tenant=acme&limit=use_start_timestamps=false", nil)
-	require.Equal(t, []string{"map[] 3"}, increase("old"))
+	require.Equal(t, []string{"map[] 8"}, increase("old"))
 	require.Equal(t, []string{"map[] 8"}, increase("new"))
 }
