@@ -64,6 +64,9 @@ func TestProtocol51ADeltaThatIsRepeatedAfterAnUpgradeCountsOnce(t *testing.T) {
 			testwait.For(t, "identities", func() bool { return n.meta.Client.Map().IdentitiesFrom() != clusterstate.NotBegun })
 			tenant, _, err := n.meta.Client.Tenant(t.Context(), "acme")
 			require.NoError(t, err)
+			naming, err := n.reloader.gateway.namingOf(t.Context(), "acme")
+			require.NoError(t, err)
+			require.Equal(t, tenant.FormerDeltasUntil, naming.StartsUntil, "later counters keep their starts")
 			n.sendVisits(t, deltaSum, before, 3, resource...)
 			clock.Move(5 * time.Minute) // so that the next delta is not too far ahead
 			n.sendVisits(t, deltaSum, time.UnixMilli(tenant.FormerDeltasUntil), 4, resource...)

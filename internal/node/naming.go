@@ -17,10 +17,14 @@ func (g *gateway) namingOf(ctx context.Context, name string) (otlp.Naming, error
 	if err != nil {
 		return otlp.Naming{}, err
 	}
+	startsUntil := limits.Deltas.UnmarkedUntil
+	if limits.StartTimestamps {
+		startsUntil = otlp.Never
+	}
 	return otlp.Naming{
 		InstancesFrom: m.InstancesFrom(), EarlyDeltas: tenant.EarlyDeltas,
 		IdentitiesFrom: m.IdentitiesFrom(), FormerDeltasUntil: tenant.FormerDeltasUntil,
-		UsesStarts:   limits.StartTimestamps || limits.Deltas.UnmarkedUntil > 0,
+		StartsUntil:  startsUntil,
 		ClusterLabel: limits.Pairs.ClusterLabel, ReplicaLabel: limits.Pairs.ReplicaLabel,
 	}, nil
 }

@@ -25,8 +25,8 @@ type Naming struct {
 	// FormerDeltasUntil lies after all deltas that the tenant may have stored before that. Those with earlier times keep
 	// their labels, so that a repeated request does not count twice.
 	FormerDeltasUntil int64
-	// UsesStarts means that the tenant's queries use the start timestamps of cumulative series.
-	UsesStarts bool
+	// StartsUntil is the time before which the tenant's queries use the start timestamps of cumulative samples.
+	StartsUntil int64
 	// ClusterLabel and ReplicaLabel are the tenant's labels for HA pairs.
 	ClusterLabel, ReplicaLabel string
 }
@@ -173,14 +173,14 @@ func (r *Request) instanceOf(parts []*attribute) labelList {
 
 // namePoint gives the current point the labels that identify its resource.
 //
-// If an upgrade has changed its labels, the former series has counted from its start. It then loses the start, or queries
-// would count those events again.
+// If an upgrade has changed its labels, the former series has counted from its start. It then loses the start if queries
+// use that, or they would count those events again.
 func (r *Request) namePoint(p *point, s *scope, m *metric) {
 	naming := &r.hooks.Naming
 	switch {
 	case naming.IdentitiesFrom == Never, m.delta && millis(p.time) < naming.FormerDeltasUntil:
 		r.nameAsBefore(p, s, m)
-	case naming.UsesStarts && !m.delta && millis(p.start) < naming.IdentitiesFrom:
+	case !m.delta && millis(p.time) < naming.StartsUntil && millis(p.start) < naming.IdentitiesFrom:
 		former := *p
 		r.nameAsBefore(&former, s, m)
 		r.nameByIdentity(p, s)

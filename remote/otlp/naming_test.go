@@ -93,11 +93,13 @@ func TestProtocol51NothingCountsTwiceWhenIdentitiesBegin(t *testing.T) {
 		instance    string
 		start       int64
 	}{
-		"a counter that started later":   {changed, cumulativeTemporality, Naming{IdentitiesFrom: start, UsesStarts: true}, "h/web", start},
-		"a counter that started earlier": {changed, cumulativeTemporality, Naming{IdentitiesFrom: now, UsesStarts: true}, "h/web", 0},
-		"one that keeps its labels":      {unchanged, cumulativeTemporality, Naming{IdentitiesFrom: now, UsesStarts: true}, "h", start},
+		"a counter that started later":   {changed, cumulativeTemporality, Naming{IdentitiesFrom: start, StartsUntil: Never}, "h/web", start},
+		"a counter that started earlier": {changed, cumulativeTemporality, Naming{IdentitiesFrom: now, StartsUntil: Never}, "h/web", 0},
+		"one that keeps its labels":      {unchanged, cumulativeTemporality, Naming{IdentitiesFrom: now, StartsUntil: Never}, "h", start},
 		"one whose start no query uses":  {changed, cumulativeTemporality, Naming{IdentitiesFrom: now, FormerDeltasUntil: now + 1}, "h/web", start},
-		"a later delta":                  {changed, deltaTemporality, Naming{IdentitiesFrom: now, FormerDeltasUntil: now, UsesStarts: true}, "h/web", start},
+		"one among unmarked deltas":      {changed, cumulativeTemporality, Naming{IdentitiesFrom: now, StartsUntil: now + 1}, "h/web", 0},
+		"one after unmarked deltas":      {changed, cumulativeTemporality, Naming{IdentitiesFrom: now, StartsUntil: now}, "h/web", start},
+		"a later delta":                  {changed, deltaTemporality, Naming{IdentitiesFrom: now, FormerDeltasUntil: now, StartsUntil: Never}, "h/web", start},
 		"a delta that may be stored":     {changed, deltaTemporality, Naming{IdentitiesFrom: start, FormerDeltasUntil: now + 1}, "h/web/c", start},
 		"one that cannot be stored":      {changed, deltaTemporality, Naming{IdentitiesFrom: now + 1}, "h/web", start},
 	} {

@@ -346,7 +346,7 @@ func (c *comparison) check(t *testing.T, body string, settings uint8) error {
 func (c *comparison) checkInstances(translator *Translator, body string, without *translation) error {
 	hooks := allowAll()
 	if len(body)%2 == 0 { // then some points of a resource have the former labels
-		hooks.Naming = Naming{IdentitiesFrom: testTime / millisecond, FormerDeltasUntil: testTime/millisecond + 1000, UsesStarts: true, ReplicaLabel: "zone"}
+		hooks.Naming = Naming{IdentitiesFrom: testTime / millisecond, FormerDeltasUntil: testTime/millisecond + 1000, StartsUntil: Never, ReplicaLabel: "zone"}
 	}
 	cold, err := translate(translator, body, hooks, map[wire.SeriesKey]string{})
 	warm, warmErr := translate(translator, body, hooks, c.known)
