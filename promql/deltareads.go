@@ -68,7 +68,7 @@ func withoutDeltaRates(ctx context.Context, set storage.SeriesSet, hints *prompb
 		return set
 	}
 	return wrapSamples(set, func(series labels.Labels, it chunkenc.Iterator) chunkenc.Iterator {
-		return &deltaGuard{Iterator: it, series: series, rule: starts.ruleOf(series)}
+		return &deltaGuard{Iterator: it, series: series, rule: starts.of(series).deltaRule()}
 	})
 }
 

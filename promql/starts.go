@@ -22,10 +22,15 @@ type startChoice struct {
 func (c startChoice) isUsed() bool { return c.all || c.deltas.Any }
 
 func (c startChoice) rule() deltamark.Rule {
-	switch {
-	case c.all:
+	if c.all {
 		return deltamark.Rule{}
-	case c.deltas.Any:
+	}
+	return c.deltaRule()
+}
+
+// deltaRule returns the rule that shows only the starts that may be those of deltas.
+func (c startChoice) deltaRule() deltamark.Rule {
+	if c.deltas.Any {
 		return deltamark.PlainUntil(c.deltas.UnmarkedUntil)
 	}
 	return deltamark.PlainUntil(math.MinInt64)

@@ -162,6 +162,10 @@ func TestProtocol52ARemoteReadWithoutStartsFailsForRatesOfDeltas(t *testing.T) {
 		randomNeighbour(rng, kind, kind, from).writeTo(t, s, "source")
 	}
 	s.sendOTLP(t, otlpDeltas("shop", "a", from.UnixMilli(), from.UnixMilli()+1000, 3))
+	crashing := randomNeighbour(rng, "crashing", kindDelta, from) // it restarts at each sample
+	crashing.kind = kindCounter
+	crashing.writeTo(t, s, "source")
+	s.ctl(t, "tenants", "limits", "source", "use_start_timestamps=true")
 	read := func(name, function, parameters string, kind prompb.ReadRequest_ResponseType) (int, string) {
 		query := &prompb.Query{StartTimestampMs: from.UnixMilli(), EndTimestampMs: s.clock.Now().UnixMilli(), Matchers: []*prompb.LabelMatcher{{Name: labels.MetricName, Value: name}}}
 		query.Hints = &prompb.ReadHints{Func: function, StartMs: query.StartTimestampMs, EndMs: query.EndTimestampMs}
@@ -169,11 +173,11 @@ func TestProtocol52ARemoteReadWithoutStartsFailsForRatesOfDeltas(t *testing.T) {
 		require.NoError(t, err)
 		return s.Request(t, http.MethodPost, "/api/v1/read"+parameters, strings.NewReader(string(s2.EncodeSnappy(nil, body))), "X-Scope-OrgID", "source")
 	}
-	for _, name := range []string{kindCounter, kindDelta, kindCopy, "weights"} {
+	for _, name := range []string{kindCounter, kindDelta, kindCopy, "weights", "crashing"} {
 		for _, function := range []string{"rate", "increase", "irate", "resets", "sum_over_time", ""} {
 			for _, kind := range []prompb.ReadRequest_ResponseType{prompb.ReadRequest_SAMPLES, prompb.ReadRequest_STREAMED_XOR_CHUNKS} {
 				status, text := read(name, function, "", kind)
-				if name == kindCounter || function == "sum_over_time" || function == "" {
+				if name == kindCounter || name == "crashing" || function == "sum_over_time" || function == "" {
 					require.Equal(t, http.StatusOK, status, "%s(%s): %s", function, name, text)
 					require.Contains(t, text, labels.MetricName)
 					continue
