@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
@@ -84,27 +85,20 @@ func (q *request) settleDoubts(ctx context.Context) {
 		return
 	}
 	slices.SortFunc(doubts, func(a, b doubt) int { return cmp.Or(cmp.Compare(a.series, b.series), cmp.Compare(a.at, b.at)) })
-	if err := q.compare(ctx, doubts); err != nil {
-		q.settleUnread(doubts, err)
-		return
-	}
-	q.guard = 0
-	for i := range doubts {
-		q.settle(&doubts[i])
-	}
-}
-
-// settleUnread handles samples whose neighbours cannot be read. Another day that is down must not hold up
-// fresh samples, so the set decides by itself. If it knows of another writer, the sender has to retry.
-func (q *request) settleUnread(doubts []doubt, err error) {
-	if q.guard == wire.GuardStarts {
+	// Another day that is down must not hold up fresh samples, so the set decides by itself about those
+	// without a verdict. If it knows of another writer, the sender has to retry.
+	switch err := q.compare(ctx, doubts); {
+	case err == nil:
+		q.guard = 0
+	case q.guard == wire.GuardStarts:
 		q.fail(quorate.Errorf(quorate.Unavailable, "cumulative points cannot be compared with their series: %s", err.Error()))
 		return
+	default:
+		q.writer.logger.Debug("doubtful samples cannot be compared with their series", "tenant_id", q.id, "err", err)
+		q.guard &= wire.GuardStarts
 	}
-	q.writer.logger.Debug("doubtful samples cannot be compared with their series", "tenant_id", q.id, "err", err)
-	q.guard &= wire.GuardStarts
 	for i := range doubts {
-		q.pending.add(atOnce, errDoubtful, doubts[i].row)
+		q.settle(&doubts[i])
 	}
 }
 
@@ -141,6 +135,7 @@ func describeRival(own, other int64) error {
 }
 
 // compare reads the neighbours of the samples that need it, and notes what follows from them.
+// After an error, only those that were read before have a verdict.
 func (q *request) compare(ctx context.Context, doubts []doubt) error {
 	var names []string // canonical labels
 	bySeries := make(map[string][]*doubt)
@@ -159,18 +154,31 @@ func (q *request) compare(ctx context.Context, doubts []doubt) error {
 		}
 		bySeries[name] = append(bySeries[name], d)
 	}
-	ctx, cancel := context.WithDeadline(ctx, q.lookupDeadline())
-	defer cancel()
 	for some := range slices.Chunk(names, lookup.FewSeries) {
 		series, lists := make(lookup.Series, len(some)), make([][]*doubt, len(some))
 		for i, name := range some {
 			series[name], lists[i] = []int{i}, bySeries[name]
 		}
-		if err := q.compareSome(ctx, series, lists); err != nil {
+		if err := q.compareInTime(ctx, series, lists); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// compareInTime gives one selection its own deadline. Together, those of a request take at most 15 s of a write's 25.
+func (q *request) compareInTime(ctx context.Context, series lookup.Series, lists [][]*doubt) error {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, min(q.lookupTimeout(), q.writer.writeTimeout*15/25-q.comparing))
+	defer cancel()
+	err := q.compareSome(ctx, series, slices.Clone(lists))
+	q.comparing += time.Since(began)
+	if err != nil { // the verdicts may rest on a part of the samples
+		for _, d := range slices.Concat(lists...) {
+			d.rival, d.isNeedless = stamp{}, false
+		}
+	}
+	return err
 }
 
 // compareSome compares the series of one selection. Their positions are those in lists.

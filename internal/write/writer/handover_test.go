@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
@@ -20,6 +21,7 @@ import (
 	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/internal/model/ledger"
 	"github.com/quorate/quorate/internal/model/wire"
+	"github.com/quorate/quorate/internal/read/lookup"
 	. "github.com/quorate/quorate/internal/testing/testrig"
 	"github.com/quorate/quorate/internal/testing/testsize"
 	"github.com/quorate/quorate/internal/testing/testwait"
@@ -402,6 +404,45 @@ func TestProtocol51WithoutReadsOnlyARivalHasToRetry(t *testing.T) {
 	require.Equal(t, quorate.Unavailable, quorate.KindOf(err), err)
 	require.ErrorContains(t, err, "yesterday is down")
 	require.Equal(t, byTime(all), s.stored(""))
+}
+
+// readableOnce fails from the second read on, and notes the deadline of each.
+type readableOnce struct {
+	writer.Samples
+	deadlines []time.Time
+}
+
+func (r *readableOnce) Querier(ctx context.Context, tenant quorate.TenantID, mint, maxt int64) (storage.Querier, error) {
+	deadline, _ := ctx.Deadline()
+	if r.deadlines = append(r.deadlines, deadline); len(r.deadlines) > 1 {
+		return unreadable{}.Querier(ctx, tenant, mint, maxt)
+	}
+	return r.Samples.Querier(ctx, tenant, mint, maxt)
+}
+
+func TestProtocol51AFailedReadKeepsTheEarlierVerdicts(t *testing.T) {
+	s := newSenders(t, quorate.NewestFormat)
+	var names []string
+	for i := range lookup.FewSeries + 1 {
+		names = append(names, fmt.Sprint("_", i))
+	}
+	request := func(x sample) *wire.WriteRequest {
+		in := s.request(names, x)
+		in.Labels = points{in.Labels.(points).Sent, s, 1}
+		return in
+	}
+	_, err := s.Append(t.Context(), s.Tenant, request(sample{start: -10 * minute, time: -10 * second}))
+	require.NoError(t, err)
+
+	reads := &readableOnce{Samples: s.Reader}
+	w := writer.New(writer.Config{Router: s.Router, Meta: &s.Live, Replicas: s.Replicas, Samples: reads, Now: s.Clock, WriteTimeout: testwait.Deadline})
+	defer w.Close()
+	result, err := w.Append(t.Context(), s.Tenant, request(sample{start: -20 * minute, time: 10 * second}))
+	require.ErrorContains(t, err, "service.instance.id")
+	require.Equal(t, lookup.FewSeries, result.Refused)
+	require.Equal(t, 1, result.Floats)
+	require.Len(t, reads.deadlines, 2)
+	require.NotEqual(t, reads.deadlines[0], reads.deadlines[1], "each read has its own deadline")
 }
 
 // BenchmarkRival sends points that are all compared with half an hour of their series, as at the start of a bucket.

@@ -42,6 +42,8 @@ type request struct {
 	confined bool
 	// lookupsEnd is the deadline of lookups in sealed sets. It is zero before the first one.
 	lookupsEnd time.Time
+	// comparing is how long the comparisons of doubtful samples have taken.
+	comparing time.Duration
 
 	turn   turn // under way
 	rounds int  // that it has begun
@@ -141,7 +143,7 @@ func (q *request) begin(w *Writer, tenant quorate.TenantID, in *wire.WriteReques
 	q.cache, q.rounds = w.caches.Of(tenant), 0
 	q.now = w.now().UnixMilli()
 	q.wrongRefs, q.resent = false, false
-	q.lookupsEnd = time.Time{}
+	q.lookupsEnd, q.comparing = time.Time{}, 0
 	n := len(in.Series)
 	if cap(q.routes) < n {
 		q.routes = make([]routecache.Route, n)

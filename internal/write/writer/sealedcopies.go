@@ -29,15 +29,18 @@ func (q *request) mayBeCopies(p *parkedRows) bool {
 	return q.writer.files != nil && p.set != nil && p.set.State == clusterstate.ReplicaSetSealed && p.overlay == nil
 }
 
-// lookupDeadline returns when all lookups of the request end. The first call starts their time. Of a
-// write's 25 s, they may take 10, or 3 if its sender has fresh samples to send.
+// lookupTimeout is 10 s of a write's 25, or 3 if its sender has fresh samples to send.
+func (q *request) lookupTimeout() time.Duration {
+	if q.isUpToDate(q.now) {
+		return q.writer.writeTimeout * 3 / 25
+	}
+	return q.writer.writeTimeout * 10 / 25
+}
+
+// lookupDeadline returns when all lookups of the request in sealed sets end. The first call starts their time.
 func (q *request) lookupDeadline() time.Time {
 	if q.lookupsEnd.IsZero() {
-		timeout := q.writer.writeTimeout * 3 / 25
-		if !q.isUpToDate(q.now) {
-			timeout = q.writer.writeTimeout * 10 / 25
-		}
-		q.lookupsEnd = time.Now().Add(timeout)
+		q.lookupsEnd = time.Now().Add(q.lookupTimeout())
 	}
 	return q.lookupsEnd
 }
