@@ -1,6 +1,7 @@
 package otlp
 
 import (
+	"bytes"
 	"sort"
 
 	"github.com/prometheus/common/model"
@@ -16,13 +17,28 @@ const receiverSlack = 1000
 // CumulativePoint implements wire.PointSource for the series of the current part.
 func (r *Request) CumulativePoint(series int) (_ wire.CumulativePoint, ok bool) {
 	all := r.part.series
-	m := &r.metrics[r.points[all[series].point].metric]
+	p := &r.points[all[series].point]
+	m := &r.metrics[p.metric]
 	if m.kind == targetInfo || m.kind == gauge || m.delta {
 		return wire.CumulativePoint{}, false
 	}
 	point := wire.CumulativePoint{First: sort.Search(series, func(i int) bool { return all[i].point == all[series].point })}
-	if isService := r.scopes[m.scope].hasTarget(model.JobLabel); !isService {
+	s, isWholeSecond := &r.scopes[m.scope], p.start%(1000*millisecond) == 0
+	if isService := s.hasTarget(model.JobLabel); !isService || s.isReceiver || isWholeSecond {
 		point.Slack = receiverSlack
 	}
 	return point, true
+}
+
+// namesReceiver reports whether an InstrumentationScope is that of a collector's receiver, whose resource may have
+// got a service.name from a processor. Its name is the receiver's package, or begins with otelcol/ in older versions.
+func (r *Request) namesReceiver(message []byte) bool {
+	var name []byte
+	f := r.fields(message)
+	for f.next() {
+		if f.is(1, wireBytes) {
+			name = f.bytes()
+		}
+	}
+	return bytes.HasPrefix(name, []byte("github.com/open-telemetry/opentelemetry-collector-contrib/receiver/")) || bytes.HasPrefix(name, []byte("otelcol/"))
 }

@@ -26,6 +26,8 @@ type scope struct {
 	size int
 	// names is a position in Request.names. Those labels are no part of key and size, since not all points get them.
 	names int32
+	// isReceiver means that a collector's receiver has made its metrics.
+	isReceiver bool
 }
 
 // hasTarget reports whether the service's attributes give the label job or instance.
@@ -119,7 +121,10 @@ func (r *Request) parseScope(s scope, message []byte) {
 	first := len(r.points)
 	f := r.fields(message)
 	for f.next() {
-		if f.is(2, wireBytes) {
+		switch {
+		case f.is(1, wireBytes):
+			s.isReceiver = r.namesReceiver(f.bytes())
+		case f.is(2, wireBytes):
 			r.parseMetric(&s, f.bytes())
 		}
 	}
