@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -223,7 +222,7 @@ func CheckRuleFiles(ctx context.Context, s *config.Config, declared registry.Fil
 		Expression: func(ctx context.Context, tenant, expression string) error {
 			return promql.CheckFunctions(ctx, s.Query.ExperimentalFunctions, limitsOf(tenant).Functions, expression)
 		},
-	}, slices.Collect(maps.Keys(declared.Tenants)))
+	})
 	return warnings, err
 }
 

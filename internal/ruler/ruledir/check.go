@@ -13,12 +13,9 @@ import (
 	"github.com/quorate/quorate/metasvc/clusterstate"
 )
 
-// Check returns the errors that a Loader finds in the files if the cluster has no rules yet, and has the declared
-// tenants. Without others than the default tenant, all files count as its own.
-func (d Directory) Check(ctx context.Context, permit ruler.Permit, declared []string) error {
-	l := d.layout()
-	l.single = !slices.ContainsFunc(declared, func(name string) bool { return name != l.top })
-	all := l.scan(nil)
+// Check returns the errors that a Loader finds in the files if the cluster has no rules yet, and has their tenants.
+func (d Directory) Check(ctx context.Context, permit ruler.Permit) error {
+	all := d.layout().scan(nil)
 	tenants := make(map[string]tenant)
 	for _, f := range all {
 		tenants[f.tenant] = tenant{name: f.tenant}

@@ -9,7 +9,7 @@
 //     or two versions of a ConfigMap.
 //   - The groups of an invalid or unreadable file stay. Each stored group names its file, so that
 //     holds after a restart too.
-//   - The files of a subdirectory belong to the tenant that it names, and wait if there is none. Only
-//     while the default tenant is the only one do they belong to that.
+//   - The files of a subdirectory belong to the tenant that it names, and wait if there is none. One from
+//     which an older release has stored groups stays with the default tenant while that is the only one.
 //   - A group of the API is never removed. A file takes it over only if it has the same rules.
 package ruledir

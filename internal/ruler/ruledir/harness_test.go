@@ -83,6 +83,17 @@ func (c *cluster) send(tenant string) {
 	c.must(err)
 }
 
+// storeAsFolder stores the groups of a file for the anonymous tenant, as 0.7.0 did with those of subdirectories.
+func (c *cluster) storeAsFolder(name, text string) {
+	id, err := c.EnsureTenant(c.t.Context(), quorate.AnonymousTenant)
+	c.must(err)
+	groups, err := ruler.ParseFile(name, name, []byte(text))
+	c.must(err)
+	for _, g := range groups {
+		c.log.Must(c.t, clusterstate.SetRules{Tenant: id, Namespace: g.Namespace, Groups: []clusterstate.RuleText{g.RuleText}})
+	}
+}
+
 func (c *cluster) Call(ctx context.Context, to quorate.NodeID, _ string, request []byte) ([]byte, error) {
 	for _, n := range c.nodes {
 		if n.id == to && n.answer != nil {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -99,7 +100,9 @@ func (l *Loader) pass(ctx context.Context) {
 	defer cancel()
 	before := l.last
 	l.layout = l.config.Directory.layout()
-	l.layout.single = !l.layout.ByTenant && l.isOnlyTenant(ctx, l.layout.top)
+	if l.isOnlyTenant(ctx, l.layout.top) {
+		l.layout.folders = l.storedFolders()
+	}
 	l.last = l.layout.scan(before)
 	digest := l.last.digest()
 	if before == nil || before.digest() != digest {
@@ -125,6 +128,17 @@ func (l *Loader) isOnlyTenant(ctx context.Context, name string) bool {
 	}
 	_, found, _ := l.config.Metadata.Tenant(ctx, name) // after an error, the files of subdirectories wait
 	return found
+}
+
+// storedFolders returns the subdirectories from which groups are stored. An older release gave them all to one tenant.
+func (l *Loader) storedFolders() map[string]bool {
+	folders := make(map[string]bool)
+	for _, g := range l.config.Metadata.Map().RuleGroups() {
+		if folder, _, below := strings.Cut(ruler.FileOf(g.RuleText), "/"); below {
+			folders[folder] = true
+		}
+	}
+	return folders
 }
 
 // mayStore reports whether this node leads a cluster that is not on hold after a restore.

@@ -13,6 +13,7 @@ import (
 
 func TestAMountedConfigMapIsFollowed(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
+		n.storeAsFolder("team/b.yml", rules("g=1"))
 		n.write("..1/a.yml", rules("g=1"))
 		n.write("..1/team/b.yml", rules("g=1", "h=1"))
 		n.link("..data", "..1")
@@ -80,7 +81,7 @@ func TestARestoredClusterOnHoldKeepsItsRules(t *testing.T) {
 
 func TestABadFileKeepsItsLastValidRules(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
-		n.send(quorate.AnonymousTenant)
+		n.storeAsFolder("team/a.yml", "namespace: x\n"+rules("g=1"))
 		n.write("team/a.yml", "namespace: x\n"+rules("g=1"))
 		n.expect("x:g=1")
 		for i, c := range []struct{ text, want string }{
@@ -104,7 +105,7 @@ func TestABadFileKeepsItsLastValidRules(t *testing.T) {
 		n.remove(".")
 		n.expect("x:g=1", ".: no such file")
 		n.write("team/a.yml", "# groups:\n")
-		n.expect("")
+		n.expect("", "team/a.yml: does not exist yet") // without stored groups, it is no folder
 	})
 }
 
@@ -138,7 +139,7 @@ func TestEachNameIsReadSkippedOrReported(t *testing.T) {
 		n.remove("loop")
 		n.rename("c.yml.txt", "c.yml.disabled")
 		n.expect("A.YAML:g=1 alerts:g=1 b.rules:g=1")
-		n.must(n.dir.Check(t.Context(), n.loader.config.Permit, nil))
+		n.must(n.dir.Check(t.Context(), n.loader.config.Permit))
 	})
 }
 
@@ -178,7 +179,7 @@ func TestAGroupBelongsToOneFile(t *testing.T) {
 
 		n.write("a.yml", shared+rules("f=2", "g=2"))
 		n.expect("x:g=1 x:h=1", `a.yml: line 4: group "g" of namespace "x" belongs to the file b.yml`)
-		if err := n.dir.Check(t.Context(), n.loader.config.Permit, nil); err == nil || !strings.Contains(err.Error(), "belongs to the file") {
+		if err := n.dir.Check(t.Context(), n.loader.config.Permit); err == nil || !strings.Contains(err.Error(), "belongs to the file") {
 			n.t.Errorf("the check says %v", err)
 		}
 		n.write("b.yml", shared+rules("h=2")) // which is invalid, and so keeps g
@@ -244,13 +245,25 @@ func TestProtocol31TheRulesOfATenantsDirectoryNeverRunAsAnother(t *testing.T) {
 	})
 }
 
+func TestProtocol31AFileAtTheTopDoesNotMakeFoldersOfTenants(t *testing.T) {
+	inCluster(t, 1, func(n *node) {
+		n.write("node.yml", rules("g=1"))
+		n.write("acme/alerts.yml", rules("g=2"))
+		n.expect("node.yml:g=1", "acme/alerts.yml: does not exist yet")
+		n.send("acme")
+		n.expect("acme:alerts.yml:g=2 node.yml:g=1")
+	})
+}
+
 func TestTheFoldersOfTheOnlyTenantOutliveASecondOne(t *testing.T) {
 	inCluster(t, 1, func(n *node) {
-		n.send(quorate.AnonymousTenant)
+		n.storeAsFolder("hosts/a.yml", rules("g=1"))
+		n.storeAsFolder("shop/old.yml", rules("g=1"))
+		n.write("shop/old.yml", rules("g=1"))
 		n.write("hosts/a.yml", rules("g=1"))
-		n.expect("hosts/a.yml:g=1")
+		n.expect("hosts/a.yml:g=1 shop/old.yml:g=1")
 		id := n.client.Map().RuleGroups()[0].ID
-		n.write("shop/a.yml", rules("g=1"))
+		n.rename("shop/old.yml", "shop/a.yml")
 		n.expect("hosts/a.yml:g=1 shop/a.yml:g=1")
 
 		n.send("shop")
@@ -280,7 +293,7 @@ func TestFilesObeyTheTenantsLimitOfGroups(t *testing.T) {
 		n.write("a.yml", rules("g=1"))
 		n.write("b.yml", rules("g=1", "h=1"))
 		n.expect("a.yml:g=1", "b.yml: ruler_max_rule_groups_per_tenant")
-		if err := n.dir.Check(t.Context(), n.loader.config.Permit, nil); err == nil || !strings.Contains(err.Error(), "would have 3 rule groups") {
+		if err := n.dir.Check(t.Context(), n.loader.config.Permit); err == nil || !strings.Contains(err.Error(), "would have 3 rule groups") {
 			t.Errorf("the check says %v", err)
 		}
 	})

@@ -33,7 +33,7 @@ var (
 	errName = errors.New("its name does not end in .yml, .yaml, .json or .rules; rename it, or add .disabled")
 )
 
-// Directory is a directory of rule files. Its subdirectories name tenants, unless the default tenant is the only one.
+// Directory is a directory of rule files. Its subdirectories name tenants, except those that an older release took for folders.
 type Directory struct {
 	Path string
 	// ByTenant means that each file must be in a tenant's subdirectory, which creates a missing tenant.
@@ -48,8 +48,8 @@ type layout struct {
 
 	// top is the tenant of the files that are in no tenant's subdirectory.
 	top string
-	// single means that no other tenant exists, so subdirectories only group its files.
-	single bool
+	// folders are the subdirectories that only group its files.
+	folders map[string]bool
 }
 
 func (d Directory) layout() layout {
@@ -61,7 +61,7 @@ func (l layout) split(name string) (owner, namespace string) {
 	owner, namespace, below := strings.Cut(name, "/")
 	switch {
 	case l.ByTenant:
-	case !below, l.single && !l.creates(owner):
+	case !below, l.folders[owner] && !l.creates(owner):
 		return l.top, name
 	}
 	return owner, namespace
