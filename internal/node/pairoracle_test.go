@@ -119,7 +119,7 @@ func (s *pairStory) invert(absent pairGraph) pairGraph {
 func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64, got pairGraph, wants [2]pairGraph) string {
 	near := s.step + s.skew() + pairGrid
 	reach := pairSpan{at - cmp.Or(window, pairLookback) - near, at + near}
-	if s.isTorn(g, reach, window) || s.isForgottenInFailover(g, reach) || s.hidesSkew(reach) || s.failsWhileOtherIsLate(g, reach) || s.beginsLate(g, reach) {
+	if s.isTorn(g, reach, window) || s.isForgottenInFailover(g, reach) || s.hidesSkew(g, reach) || s.failsWhileOtherIsLate(g, reach) || s.beginsLate(g, reach) {
 		return ""
 	}
 	low, high, mayLack, witnesses := math.Inf(1), math.Inf(-1), false, 0
@@ -128,7 +128,7 @@ func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64,
 		if g.only != 1-i && len(dead) == 0 {
 			witnesses++
 		}
-		counts := g.only != 1-i && !slices.ContainsFunc(dead, func(dead pairSpan) bool { return s.needsFailover(g, dead) })
+		counts := g.only != 1-i && !slices.ContainsFunc(dead, func(dead pairSpan) bool { return s.needsFailover(g, dead) && dead.to > at-window-near })
 		for t := at - near/pairGrid*pairGrid; t <= at+near; t += pairGrid {
 			if v, has := want[t]; has && !math.IsNaN(v) {
 				low, high = min(low, v), max(high, v)
@@ -163,8 +163,8 @@ func (s *pairStory) isTorn(g *pairTarget, within pairSpan, window int64) bool {
 		if lost.to-lost.from > 6*pairSecond || window > 0 && s.skew() > 0 {
 			return lost.meets(within)
 		}
-		isYoung := within.has(g.known.from) || within.has(g.down.to)
-		return window > 0 && (isYoung && lost.meets(within) || lost.meets(pairSpan{within.from, within.from + edge}) || lost.meets(pairSpan{within.to - edge, within.to}))
+		hasEnd := slices.ContainsFunc([]int64{g.known.from, g.known.to, g.down.from, g.down.to}, within.has)
+		return window > 0 && (hasEnd && lost.meets(within) || lost.meets(pairSpan{within.from, within.from + edge}) || lost.meets(pairSpan{within.to - edge, within.to}))
 	})
 }
 
@@ -172,7 +172,7 @@ func (s *pairStory) isTorn(g *pairTarget, within pairSpan, window int64) bool {
 // The first scrapes of a target count too, because they do not show whose they are.
 func (s *pairStory) isForgottenInFailover(g *pairTarget, within pairSpan) bool {
 	for _, p := range s.servers {
-		for _, outage := range slices.Concat(p.dead, p.failing[g.name], []pairSpan{g.known, g.down}) {
+		for _, outage := range slices.Concat(p.dead, p.failing[g.name], []pairSpan{g.known, g.down, {g.known.to, g.known.to}}) {
 			failover := pairSpan{outage.from - s.step - s.skew(), outage.from + 100*pairSecond + 2*s.step}
 			if anyMeets(s.forgotten, failover) && failover.meets(within) {
 				return true
@@ -200,16 +200,19 @@ func (s *pairStory) beginsLate(g *pairTarget, within pairSpan) bool {
 	return false
 }
 
-// hidesSkew reports whether a backlog may meet the first samples that a judge has of the other server. No
+// hidesSkew reports whether a backlog may meet the first samples that a judge has of the other server, or its last. No
 // values of equal times then show the skew, and each counter is kept from falling by itself.
-func (s *pairStory) hidesSkew(within pairSpan) bool {
-	starts := slices.Clone(s.forgotten)
+func (s *pairStory) hidesSkew(g *pairTarget, within pairSpan) bool {
+	starts := append(slices.Clone(s.forgotten), pairSpan{g.down.from, g.down.from + 1}, pairSpan{g.known.to, g.known.to + 1})
 	for _, dead := range slices.Concat(s.servers[0].dead, s.servers[1].dead) {
 		starts = append(starts, pairSpan{dead.to, dead.to + 1})
+		if 2*s.skew() > s.step && dead.to-dead.from < 100*pairSecond && dead.meets(within) { // it returns during its failover
+			return true
+		}
 	}
 	for _, p := range s.servers {
 		for _, late := range slices.Concat(p.late[:]...) {
-			if late.to += 3 * s.step; 2*s.skew() > s.step && anyMeets(starts, late) && late.meets(within) {
+			if late = (pairSpan{late.from - 3*s.step, late.to + 3*s.step}); 2*s.skew() > s.step && anyMeets(starts, late) && late.meets(within) {
 				return true
 			}
 		}
@@ -217,12 +220,12 @@ func (s *pairStory) hidesSkew(within pairSpan) bool {
 	return false
 }
 
-// failsWhileOtherIsLate reports whether one server ends the series while the other's samples are overdue. That looks like the death of both.
+// failsWhileOtherIsLate reports whether one server ends the series while the other is late or dead. That looks like the death of both.
 func (s *pairStory) failsWhileOtherIsLate(g *pairTarget, within pairSpan) bool {
 	for i, p := range s.servers {
 		for _, failing := range p.failing[g.name] {
 			failing.to += s.step
-			if failing.meets(within) && anyMeets(slices.Concat(s.servers[1-i].late[:]...), failing) {
+			if failing.meets(within) && anyMeets(slices.Concat(slices.Concat(s.servers[1-i].late[:]...), s.servers[1-i].dead), failing) {
 				return true
 			}
 		}

@@ -136,7 +136,8 @@ func (s *pairStory) addTarget(name string) {
 	const never = math.MaxInt64 / 2
 	g := &pairTarget{name: name, known: pairSpan{0, never}, down: pairSpan{never, never}, job: s.span(200), only: -1}
 	g.offsets[0] = s.rng.Int64N(s.step)
-	g.offsets[1] = (g.offsets[0] + s.step/10 + s.rng.Int64N(s.step*8/10)) % s.step
+	// The times of the servers' samples differ, as they do for all but one of 400 targets.
+	g.offsets[1] = (g.offsets[0] + 60*s.step + s.servers[0].skew - s.servers[1].skew + 100 + s.rng.Int64N(s.step-200)) % s.step
 	switch s.rng.IntN(8) {
 	case 0:
 		g.known = s.span(400)
@@ -206,7 +207,7 @@ func (s *pairStory) run(server int) {
 		}
 		for _, g := range s.targets {
 			at := now + (g.offsets[server]+s.step-now%s.step)%s.step
-			if at >= now+pairSecond || at >= s.length || g.only == 1-server {
+			if at >= now+pairSecond || at >= s.length+300*pairSecond || g.only == 1-server {
 				continue
 			}
 			for _, x := range p.scrape(g, at, live) {
@@ -250,6 +251,10 @@ func (p *pairServer) scrape(g *pairTarget, at int64, live map[*pairTarget]map[st
 		}
 	}
 	live[g] = values
+	if up, known := values["up"]; known && up == 0 { // a rule's result has the labels of the target, and a time of its own
+		add("ALERTS", 1)
+		samples[len(samples)-1].t += 700
+	}
 	slices.SortFunc(samples, func(a, b pairSample) int { return labels.Compare(a.series, b.series) })
 	return samples
 }

@@ -143,7 +143,7 @@ func (a *account) find(hash uint64, previous *sender) *series {
 func (a *account) targetOf(origin haclaim.Origin) *target {
 	t := a.targets[origin.Target]
 	if t == nil {
-		t = &target{key: origin.Target, pair: origin.Pair, scraped: origin.Scraped, last: never, reported: never, begun: never, failed: never}
+		t = &target{key: origin.Target, pair: origin.Pair, scraped: origin.Scraped, last: never, reported: never, begun: never, woke: never, failed: never}
 		a.targets[origin.Target] = t
 		a.charge(targetBytes)
 	}

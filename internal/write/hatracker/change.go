@@ -27,6 +27,9 @@ func (t *target) change(to, source *server, overdue *series, clock int64, h *hea
 		return false
 	}
 	o := handover{to: to, step: cmp.Or(overdue.stepOf(overdue.senderOf(to)), usualStep), until: never}
+	if source == t.owner() || source == &t.stranger {
+		o.until = t.last
+	}
 	for _, s := range t.series {
 		if s == overdue || s.bearsOn(to, source) {
 			o.add(s, s.last() >= overdue.last()-h.timing.patience(o.step))
@@ -57,13 +60,13 @@ func (t *target) change(to, source *server, overdue *series, clock int64, h *hea
 }
 
 // bearsOn reports whether the series matters for the time at which its target changes from a source to a server.
-// The reports of failed scrapes do not, since they would keep out the other server's successful ones.
+// What the source writes while its scrapes fail does not, since it would keep out the other server's successful ones.
 func (s *series) bearsOn(to, source *server) bool {
 	tail := s.tail()
-	if tail == nil || tail.by == to || s.report {
+	if tail == nil || tail.by == to || s.report || s.target.fails() && tail.last.T > s.target.last {
 		return false
 	}
-	return tail.by == nil || tail.by == source || s.senderOf(to) != nil
+	return tail.by == nil || tail.by == source || source == &s.target.stranger || s.senderOf(to) != nil
 }
 
 // add takes in a series. live means that it has gone on until the source's samples stopped.

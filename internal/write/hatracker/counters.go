@@ -45,21 +45,28 @@ func (r *run) collides(earlier, later point, step int64, falls bool) bool {
 	return overlap.Collide(later.T-earlier.T, step, falls)
 }
 
+// dipsFrom reports whether a value is slightly below that of a counter's run which is known only by its rhythm.
+// No server's own data do that, so two servers have the same rhythm.
+func (s *series) dipsFrom(r *run, v float64) bool {
+	return r.step != 0 && s.trend.named && overlap.FallsSlightly(r.last.V, v)
+}
+
 // collidesWithTail reports whether a sample must not follow the last stored one. A reset is true if the
 // sample's own server has seen it. If only the other one has, the sample is from before that reset.
 func (s *series) collidesWithTail(me *sender, x *haclaim.Sample, step int64) bool {
 	tail := s.tail()
-	if tail == nil || s.isOwn(tail, me, x.Time) {
+	if tail == nil || s.isOwn(tail, me, x.Time) && !s.dipsFrom(tail, x.Value) {
 		return false
 	}
-	lately := tail.last.T - overlap.SafeDistance(step)
-	ownReset, storedReset := lately < me.fell && me.fell <= x.Time, lately < s.trend.fell
-	if tail.by == nil && storedReset { // the server may have sent its reset to the judge before
-		ownReset = true
-	}
-	falls := s.trend.falls(tail.last.V, x.Value)
-	if ownReset != storedReset {
-		falls = storedReset && (s.trend.named || falls)
+	safe, falls := overlap.SafeDistance(step), s.trend.falls(tail.last.V, x.Value)
+	ownReset, storedReset := tail.last.T-safe < me.fell && me.fell <= x.Time, tail.last.T-safe < s.trend.fell
+	isSameReset := me.fell <= x.Time && max(me.fell-s.trend.fell, s.trend.fell-me.fell) < safe
+	switch {
+	case isSameReset, storedReset && tail.by == nil: // the judge before may have got the server's
+	case ownReset:
+		falls = false
+	case storedReset:
+		falls = s.trend.named || falls
 	}
 	return tail.collides(tail.last, point{x.Time, x.Value}, step, falls)
 }

@@ -111,21 +111,27 @@ func (a *account) loadSeries(hash uint64, origin haclaim.Origin, stored []overla
 
 // resume finds the series that their stored server may go on with: all but those that lag behind a change of that server.
 func (t *target) resume() {
-	var before, after *run
+	var before, after, newest *run
 	for _, s := range t.series {
 		tail := s.tail()
 		if tail == nil || tail.marked {
 			continue
 		}
 		t.reported = max(t.reported, s.last())
-		if !s.report {
+		if len(t.ups) == 0 || s.up && tail.last.V == 1 {
 			t.last = max(t.last, s.last())
+		}
+		if tail.step != 0 && (newest == nil || tail.last.T > newest.last.T) {
+			newest = tail
 		}
 		if s.hasChangedServer() && (after == nil || tail.first.T > after.first.T) {
 			before, after = &s.runs[len(s.runs)-2], tail
 		}
 	}
 	for _, s := range t.series {
+		if tail := s.tail(); tail != nil && tail.step == 0 && newest != nil && newest.isOf(nil, tail.last.T) { // too young to show its rhythm
+			tail.step = newest.step
+		}
 		lags := after != nil && s.last() < after.first.T && before.isOf(nil, s.last())
 		s.resumed = len(s.runs) > 0 && !s.tail().marked && !lags
 	}

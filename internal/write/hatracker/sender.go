@@ -90,7 +90,7 @@ func (me *sender) note(x *haclaim.Sample, now int64) bool {
 		if me.last != never {
 			me.noteChange(x)
 		}
-		if me.ended {
+		if me.ended || me.step > 0 && x.Time-me.last > 2*me.step { // it begins anew
 			me.since, me.met = x.Time, now
 		}
 		me.value, me.gone = x.Value, false

@@ -115,6 +115,7 @@ func (s *series) judgeSample(me *sender, x *haclaim.Sample, h *hearing) haclaim.
 		me.fell = x.Time // no clock explains that, so its values from before were higher too
 	}
 	isNewest := me.note(x, h.now)
+	s.target.hear(s, me, x, h)
 	if isNewest && x.Stale {
 		s.settleOthers(me, h)
 	}
@@ -200,6 +201,9 @@ func (s *series) settleOthers(me *sender, h *hearing) {
 // decide returns the fate of a server's oldest open sample. It is Undecided if that must be held.
 func (s *series) decide(me *sender, x *haclaim.Sample, clock int64, h *hearing) haclaim.Fate {
 	source, until := s.sourceAt(me, x.Time)
+	if source == me.server && x.Time > until && s.target.serverAfter(x.Time) == me.server {
+		until = forever
+	}
 	switch {
 	case x.Time <= s.last(), source != nil && x.Time > until, source != nil && source != me.server && until != forever:
 		return s.passOver(me, x, clock, h)
@@ -239,7 +243,7 @@ func (s *series) awaitsOwner(me *sender, at int64, h *hearing) bool {
 	if last.first && !s.isInOwnersRhythm() && !(isNew && t.mayBeCopy(me.server)) {
 		return false
 	}
-	return at > last.until && h.now-max(last.began, me.met) < h.timing.delay() && h.account.mayHoldNew()
+	return at > last.until && h.now-max(last.began, me.met) < int64(h.timing) && h.account.mayHoldNew()
 }
 
 // isInOwnersRhythm reports whether the series was read with the times of the owner's scrapes.
@@ -316,6 +320,8 @@ func (s *series) takeOver(me *sender, source *server, clock int64, h *hearing) b
 	}
 	theirs := s.senderOf(source)
 	switch {
+	case h.now-t.woke < int64(h.timing): // after an outage, the first backlog to arrive says nothing of the other
+		return false
 	case len(s.runs) == 0 && clock-me.since > h.timing.horizon(step): // the source has sent nothing that could be stored
 		theirs.gone = true
 		return true
@@ -348,7 +354,7 @@ func (s *series) adopt(me *sender, x *haclaim.Sample, clock int64, h *hearing) h
 	case clock-t.reported > h.timing.horizon(max(step, t.step)):
 		t.begin(turn{server: me.server, from: t.reported + 1, until: t.reported, began: h.now})
 	case !t.mayBeCopy(me.server), !h.account.mayHoldNew():
-	case t.failed > t.last && clock-me.since > h.timing.patience(step) && me.last > me.since+step: // only this server reaches the target
+	case t.fails() && clock-me.since > h.timing.patience(step) && me.last > me.since+step: // only this server reaches the target
 		t.begin(turn{server: me.server, from: t.last + 1, until: t.last, began: h.now})
 	case clock-me.since <= h.timing.horizon(step):
 		return haclaim.Undecided
@@ -385,15 +391,18 @@ func (s *series) accept(me *sender, x *haclaim.Sample, clock int64, h *hearing) 
 // It does not count if the source has begun a series in that scrape, which may replace this one.
 func (s *series) goesOnWithout(me *sender, t, clock int64, h *hearing) bool {
 	step := s.stepOf(me)
-	if 10*max(s.target.begun-t, t-s.target.begun)/9 < step {
+	if s.target.begun == t {
 		return false
 	}
 	return slices.ContainsFunc(s.senders, func(other sender) bool {
 		if other.server == me.server || other.ended || other.gone {
 			return false
 		}
-		if _, relabelled := s.target.isRelabelled(me.server, other.server, clock, h.timing); relabelled {
+		if _, relabelled := s.target.isRelabelled(me.server, other.server, other.server.clock(h.now), h.timing); relabelled {
 			return false
+		}
+		if !me.ended && me.last-t > step*3/2 { // it has resumed, and the other server has not taken over meanwhile
+			return other.last > t
 		}
 		return other.server.clock(h.now)-other.last <= h.timing.patience(step) && clock-other.last <= h.timing.horizon(step)
 	})

@@ -36,6 +36,8 @@ type target struct {
 	last, failed, reported int64
 	// step is that of the newest series of these.
 	step int64
+	// heard is the node's clock at the last sample, and woke at the first one after a silence of all servers.
+	heard, woke int64
 	// begun is the time of the newest sample that has begun a series.
 	begun int64
 	// tried is the last hearing that has postponed a change, and postponed the node's clock at the first.
@@ -69,6 +71,25 @@ func (t *target) owner() *server {
 	return t.turns[len(t.turns)-1].server
 }
 
+// hear records a sample, whatever its fate.
+func (t *target) hear(s *series, me *sender, x *haclaim.Sample, h *hearing) {
+	if t.heard != 0 && h.now-t.heard > h.timing.patience(s.stepOf(me)) {
+		t.woke = h.now
+	}
+	t.heard = h.now
+	if s.up && x.Value == 1 && me.server == t.owner() { // by its clock, the turn before may still have reports of that time
+		t.last = max(t.last, x.Time)
+	}
+}
+
+// fails reports whether the owner's last scrape has failed.
+func (t *target) fails() bool { return t.failed > t.last }
+
+// serverAfter returns the server of the first turn that begins after a time. There must be one.
+func (t *target) serverAfter(at int64) *server {
+	return t.turns[slices.IndexFunc(t.turns, func(next turn) bool { return next.from > at })].server
+}
+
 // begin begins a turn.
 func (t *target) begin(next turn) {
 	if n := len(t.turns); n > 0 {
@@ -94,7 +115,7 @@ func (t *target) note(s *series, by *server, x *haclaim.Sample, now int64) {
 	switch {
 	case s.up && x.Value != 1:
 		t.failed = max(t.failed, x.Time)
-	case !s.report && !x.Stale:
+	case s.up, len(t.ups) == 0 && !x.Stale: // rules go on writing other series of a target that is down
 		t.last = max(t.last, x.Time)
 	}
 }

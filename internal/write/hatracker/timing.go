@@ -36,7 +36,7 @@ func (t timing) reach(step int64) int64 { return min(4*t.patience(max(step, usua
 // inRhythm reports whether a sample at a distance from another is a scrape of the same server.
 // Prometheus scrapes a target at a fixed offset, which differs between servers.
 func inRhythm(distance, step int64) bool {
-	const jitter = 50
+	const jitter = 20
 	off := max(distance, -distance) % step
-	return min(off, step-off) <= min(max(step/200, jitter), step/4)
+	return min(off, step-off) <= min(jitter, step/4)
 }

@@ -38,7 +38,9 @@ func TestASlowJobSettlesOnOneServer(t *testing.T) {
 		s.expire()
 		s.scrapes("ab", at, at+hour, hour)
 	}
-	require.Regexp(t, `^a+b+a+b+$|^a+b+$`, s.servers("m"), "the first scrapes of a judge do not show the interval")
+	require.Regexp(t, `^a{10}$`, s.servers("m"))
+	s.scrapes("b", 10*hour, 14*hour, hour)
+	require.Regexp(t, `^a{10}b{4}$`, s.servers("m"))
 }
 
 func TestProtocol28WhatTheElectedServerDoesNotSendIsStored(t *testing.T) {
@@ -197,6 +199,32 @@ func TestProtocol28ASeriesEndsWithItsLastServer(t *testing.T) {
 			s.Sweep(t.Context())
 		}
 		require.Equal(t, want, s.servers("m@host"), story)
+	}
+}
+
+// The alerts of a server go on while its scrapes fail, and have the labels of the target.
+func TestAnAlertIsNoSuccessfulScrape(t *testing.T) {
+	for failures, want := range map[int64]string{1: "aaaaaaaaa", 7: "aaabbbbbbb"} {
+		s := newSite(t)
+		for i := range int64(10) {
+			at, up := i*step, 1.0
+			if i == 3 {
+				s.send("a", "m@host", at, stale)
+			}
+			if 3 <= i && i < 3+failures {
+				up = 0
+			} else {
+				s.send("a", "m@host", at, 1)
+			}
+			s.send("a", "up@host", at, up)
+			if up == 0 {
+				s.send("a", "ALERTS@host", at+2*second, 1)
+			}
+			s.send("b", "m@host", at+step/3, 1)
+			s.send("b", "up@host", at+step/3, 1)
+		}
+		require.Equal(t, want, s.servers("m@host"))
+		require.InDelta(t, 1, s.stored["up@host"][slices.Max(s.times("up@host"))].value, 0)
 	}
 }
 
@@ -398,11 +426,10 @@ func TestWithoutMemoryAStandbyKeepsItsSamples(t *testing.T) {
 	require.Equal(t, haclaim.Drop, s.scrape("b", "m", 3*step+step/3), "one is held")
 	needed := 4*step + step/3
 	require.Equal(t, haclaim.Defer, s.scrape("b", "m", needed))
-	for range 2 {
-		s.now += minute
+	for range 24 {
+		s.now += 5 * second
 		s.write(requestOf("b", "m", needed))
 	}
-	s.now += minute
 	require.Equal(t, haclaim.Store, s.write(requestOf("b", "m", needed)))
 	require.Equal(t, "aaaab", s.servers("m"))
 }
