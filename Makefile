@@ -72,7 +72,7 @@ mutants: ## expect the faults to find each guard that is switched off; needs roo
 	$(FAULTS) -run='^TestMutants$$/($(ONLY))'
 
 ha-pair: ## two real Prometheus servers with default intervals, each killed in turn, also behind a vmagent and with a hanging request; a quarter of an hour
-	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -parallel=4 -v -run=^TestAPairWithDefaultIntervals .
+	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -parallel=5 -v -run=^TestAPairWithDefaultIntervals .
 
 backlog: ## a real Prometheus is cut off, and then delivers everything under tight limits; half an hour
 	cd e2e && $(GO) test -tags=faults -count=1 -timeout=0 -parallel=3 -v -run=^TestAPrometheusThatWasCutOff .
