@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// defaultPairYAML leaves all intervals and the queue at Prometheus' defaults. Its verb is the number
-// of targets, whose scrapes Prometheus spreads over the minute.
+// defaultPairYAML leaves all intervals and the queue at Prometheus' defaults. Its verbs are the number
+// of targets, whose scrapes Prometheus spreads over the minute, and their instance.
 const defaultPairYAML = `
 global:
   external_labels: {cluster: pair, __replica__: {{.Replica}}}
@@ -18,7 +18,7 @@ scrape_configs:
 - job_name: shop
   static_configs:
 {{- range $i := %d}}
-  - {targets: ["{{$.Shop}}"], labels: {target: "{{$i}}"}}
+  - {targets: ["{{$.Shop}}"], labels: {target: "{{$i}}", instance: "%s"}}
 {{- end}}
 remote_write:
 - url: http://{{.Quorate}}/api/v1/write
@@ -43,7 +43,7 @@ func TestAPairWithDefaultIntervalsSurvivesKills(t *testing.T) {
 			servers := map[string]*realPrometheus{}
 			for i, replica := range []string{"a", "b"} {
 				servers[replica] = newPrometheus(t, prometheusConfig{
-					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: c.nodes[i].address, Shop: shop.address, Replica: replica,
+					Template: fmt.Sprintf(defaultPairYAML, tc.targets, "shop-{{$i}}"), Quorate: c.nodes[i].address, Shop: shop.address, Replica: replica,
 				})
 			}
 			let(t, 2*time.Minute) // until both have scraped all targets

@@ -35,7 +35,7 @@ func TestAPairWithDefaultIntervalsKeepsUpBehindAVmagent(t *testing.T) {
 			servers := map[string]*realPrometheus{}
 			for _, replica := range []string{"a", "b"} {
 				servers[replica] = newPrometheus(t, prometheusConfig{
-					Template: fmt.Sprintf(defaultPairYAML, tc.targets), Quorate: relay, Shop: shop.address, Replica: replica,
+					Template: fmt.Sprintf(defaultPairYAML, tc.targets, "shared"), Quorate: relay, Shop: shop.address, Replica: replica,
 				})
 			}
 			let(t, 2*time.Minute) // until both have scraped all targets

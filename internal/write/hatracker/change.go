@@ -13,7 +13,7 @@ type handover struct {
 	// until is the time of the newest stored sample. The server's samples must be more than distance later. That holds
 	// for all series if it does for one counter: the server's values are as much older as its clock is ahead.
 	until, distance int64
-	// firsts are the times of the first held samples of the series.
+	// firsts are the times of the first held samples of the series, if the server is new to them.
 	firsts []int64
 	// falls means that all held samples of some counter are too low. lacks means that some series has none yet.
 	falls, lacks bool
@@ -32,7 +32,7 @@ func (t *target) change(to, source *server, overdue *series, clock int64, h *hea
 	}
 	for _, s := range t.series {
 		if s == overdue || s.bearsOn(to, source) {
-			o.add(s, s.last() >= overdue.last()-h.timing.patience(o.step))
+			o.add(s, s.last() >= overdue.last()-h.timing.patience(o.step), h)
 		}
 	}
 	if t.tried == nil || h.now-t.postponed > h.timing.horizon(o.step) {
@@ -52,11 +52,24 @@ func (t *target) change(to, source *server, overdue *series, clock int64, h *hea
 	t.tried = nil
 	h.account.touch(t)
 	for _, s := range t.series {
+		s.lead = s.leadTo(o.until, o.step)
+	}
+	for _, s := range t.series {
 		if me := s.senderOf(to); me != nil && s != overdue {
 			h.account.update(s, func() { s.park(me, h) })
 		}
 	}
 	return true
+}
+
+// leadTo returns how long before a time the last scrape of the series was due. That is the same for all
+// series of a scrape, also for those in a late request.
+func (s *series) leadTo(t, step int64) int64 {
+	tolerance := step / 20
+	if s.last() == never || s.last() > t || max(s.step-step, step-s.step) > tolerance {
+		return 0
+	}
+	return max((t-s.last()+tolerance)%step-tolerance, 0)
 }
 
 // bearsOn reports whether the series matters for the time at which its target changes from a source to a server.
@@ -70,7 +83,7 @@ func (s *series) bearsOn(to, source *server) bool {
 }
 
 // add takes in a series. live means that it has gone on until the source's samples stopped.
-func (o *handover) add(s *series, live bool) {
+func (o *handover) add(s *series, live bool, h *hearing) {
 	tail, me, step := s.tail(), s.senderOf(o.to), min(cmp.Or(s.step, o.step), o.step)
 	o.until = max(o.until, tail.last.T)
 	if tail.collides(tail.last, tail.last, step, false) {
@@ -92,7 +105,7 @@ func (o *handover) add(s *series, live bool) {
 		}
 	}
 	o.distance = max(o.distance, collides-tail.last.T)
-	if live && len(me.held) > 0 {
+	if live && len(me.held) > 0 && h.now-me.met < 2*h.timing.horizon(step) {
 		o.firsts = append(o.firsts, me.held[0].Time)
 	}
 	if live && !fits && !me.ended {

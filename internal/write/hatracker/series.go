@@ -21,6 +21,8 @@ type series struct {
 	up, report bool
 	// resumed means that its stored server was still its source when it was read.
 	resumed bool
+	// lead is by how much the last turn begins earlier for it. Scrapes that share a target have offsets of their own.
+	lead int64
 	// granted means that a request was to store it, and admitted that no limit has rejected it then.
 	granted, admitted bool
 	// forgotten means that it has left the table, as it does at the time expires of the node's clock.
@@ -259,8 +261,9 @@ func (s *series) sourceAt(me *sender, t int64) (_ *server, until int64) {
 		sender := s.senderOf(of)
 		return sender != nil && (!sender.gone || sender == me || until != forever)
 	}
-	tail := s.tail()
+	tail, lead := s.tail(), s.lead
 	for _, turn := range slices.Backward(s.target.turns) {
+		turn.from, turn.until, lead = turn.from-lead, turn.until-lead, 0
 		switch {
 		case !isSentBy(turn.server) && (turn.first || !s.isUnheard() || s.senderOf(turn.server) != nil):
 		case turn.first && s.resumed && !s.isResumedBy(turn.server): // that needs a change of the whole target

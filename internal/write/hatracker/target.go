@@ -92,6 +92,9 @@ func (t *target) serverAfter(at int64) *server {
 
 // begin begins a turn.
 func (t *target) begin(next turn) {
+	for _, s := range t.series {
+		s.lead = 0
+	}
 	if n := len(t.turns); n > 0 {
 		next.until = max(next.until, t.turns[n-1].from-1)
 		next.from = max(next.from, next.until+1)

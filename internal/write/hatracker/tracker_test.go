@@ -166,6 +166,29 @@ func TestProtocol28AFailoverLeavesNoGap(t *testing.T) {
 	require.Equal(t, "aaaa"+strings.Repeat("b", 46), s.servers("m"), "a server that returns does not take over")
 }
 
+// The endpoints of a kubelet have one job and instance, and each is scraped at its own offset.
+func TestScrapesThatShareATargetLeaveNoLongerGaps(t *testing.T) {
+	s := newSite(t)
+	for at := int64(0); at < 16*minute; at += second {
+		for i := range int64(12) {
+			up := fmt.Sprint("up@host,endpoint,", i)
+			if at%minute == 5*i*second && at < 9*minute+7*second {
+				s.send("a", up, at, 1)
+			}
+			if at%minute == 23*i%60*second && at > minute {
+				s.send("b", up, at, 1)
+			}
+		}
+	}
+	for series := range s.stored {
+		require.Regexp(t, `^a+b+$`, s.servers(series))
+		times := s.times(series)
+		for i := 1; i < len(times); i++ {
+			require.LessOrEqual(t, times[i]-times[i-1], 90*second, series)
+		}
+	}
+}
+
 func TestTheRetryOfAFailoverRescuesTheSamplesAgain(t *testing.T) {
 	s := newSite(t)
 	s.scrapes("ab", 0, 4*step, step)
