@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/stretchr/testify/require"
 
@@ -276,6 +277,9 @@ func (h *dashboardHistory) writeLateSamples() {
 			near := s.Samples[testpromql.FirstFrom(s.Samples, h.focus-hourMs):testpromql.FirstFrom(s.Samples, h.focus+hourMs)]
 			if len(near) > 0 && h.rng.IntN(6) == 0 {
 				sample := pick(h.rng, near...)
+				if value.IsStaleNaN(sample.V) { // a late marker between two scrapes would be dropped (PROTOCOL 51)
+					sample.V = 0
+				}
 				if sample.T = h.nearFocus(); sample.H == nil && h.rng.IntN(2) == 0 {
 					sample.V = float64(h.rng.IntN(9))
 				}

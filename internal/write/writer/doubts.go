@@ -216,9 +216,24 @@ func (q *request) judge(doubts []*doubt, stored []stamp) {
 		if d.isCumulative && !q.followsFirst(d) {
 			d.rival = n.rivalOf(d.stamp, d.point.Slack)
 		}
-		d.isNeedless = d.isMarker && n.isScrapedAt(d.time)
+		d.isNeedless = d.isMarker && n.isScrapedAt(d.time) && !q.sends(d.series, n.after[0].time)
 		if d.rival == (stamp{}) && !d.isNeedless {
 			n.add(d.stamp)
 		}
 	}
+}
+
+// sends reports whether the request has a sample of a series at a time. That one is no other scraper's, even if another set has stored it first.
+func (q *request) sends(series int32, at int64) bool {
+	isAt := func(h wire.RequestHistogram) bool { return h.Timestamp == at }
+	for i := range q.in.Series {
+		if q.in.Series[i].Key != q.in.Series[series].Key {
+			continue
+		}
+		from, to := q.in.RowsOf(i)
+		if slices.Contains(q.in.Timestamps[from.FloatEnd:to.FloatEnd], at) || slices.ContainsFunc(q.in.Histograms[from.HistogramEnd:to.HistogramEnd], isAt) {
+			return true
+		}
+	}
+	return false
 }
