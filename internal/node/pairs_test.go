@@ -49,6 +49,10 @@ func TestProtocol28APairIsStoredOnceThroughAnyNodes(t *testing.T) {
 		}
 		scrape(nodes[1], "b", 2, round, "up", "only_b")
 	}
+	testwait.For(t, "the failover", func() bool { // it waits for the other server if the writes above have stalled
+		scrape(nodes[1], "b", 2, 11, "up")
+		return len(nodes[0].client().Query(t, "", fmt.Sprint("count(count_over_time(up[1h]) == 12) == ", targets), testserver.Now().UnixMilli())) == 1
+	})
 	for expression, want := range map[string]int{
 		"count(count_over_time(up[1h]) == 12)": targets, "count(sum_over_time(up[1h]) == 8 * 1 + 4 * 2)": targets, "count(count_over_time(only_b[1h]) == 12)": targets,
 	} {

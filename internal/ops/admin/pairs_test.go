@@ -54,10 +54,13 @@ func TestPairsShowTheElectedServers(t *testing.T) {
 		t.Errorf("the first server counts from %s", since)
 	}
 
-	clock.Move(2 * time.Minute)
-	testserver.Allow503(t) // the node's lease has ended, and the election takes a moment
-	second := first.Add(2 * time.Minute)
-	send("b", second, 2)
+	testserver.Allow503(t) // the node's lease ends, and the election takes a moment
+	second := first
+	for range 8 {
+		clock.Move(15 * time.Second)
+		second = second.Add(15 * time.Second)
+		send("b", second, 2)
+	}
 	send("a", second, 1)
 	if since, err := time.Parse(time.RFC3339, listed("b", second)); err != nil || !since.After(first) || since.After(second) {
 		t.Errorf("the second server counts from %v, %v", since, err)

@@ -118,7 +118,7 @@ func (t *target) resume() {
 			continue
 		}
 		t.reported = max(t.reported, s.last())
-		if len(t.ups) == 0 || s.up && tail.last.V == 1 {
+		if len(t.ups) == 0 || s.up && tail.last.V > 0 {
 			t.last = max(t.last, s.last())
 		}
 		if tail.step != 0 && (newest == nil || tail.last.T > newest.last.T) {

@@ -321,7 +321,7 @@ func (s *series) takeOver(me *sender, source *server, clock int64, h *hearing) b
 	isSilentSince := func(last int64) bool {
 		return clock-last > h.timing.horizon(step) || clock-max(last, me.since) > h.timing.patience(step)
 	}
-	theirs := s.senderOf(source)
+	theirs, showsSuccess := s.senderOf(source), s.up && me.value > 0
 	switch {
 	case h.now-t.woke < int64(h.timing): // after an outage, the first backlog to arrive says nothing of the other
 		return false
@@ -333,7 +333,7 @@ func (s *series) takeOver(me *sender, source *server, clock int64, h *hearing) b
 	case t.owner() == me.server && t.turns[len(t.turns)-1].first && theirs != nil: // the judge before had not completed a change
 	case !isSilentSince(s.last()):
 		return false
-	case s.report && clock-t.last <= h.timing.horizon(step): // the other series decide, since this server's scrapes may fail
+	case s.report && !showsSuccess && clock-t.last <= h.timing.horizon(step): // this server's scrapes may fail
 		return false
 	case isSilentSince(t.last):
 	case theirs != nil && theirs.ended && theirs.last > t.failed: // it has ended only this series

@@ -77,7 +77,7 @@ func (t *target) hear(s *series, me *sender, x *haclaim.Sample, h *hearing) {
 		t.woke = h.now
 	}
 	t.heard = h.now
-	if s.up && x.Value == 1 && me.server == t.owner() { // by its clock, the turn before may still have reports of that time
+	if s.up && x.Value > 0 && me.server == t.owner() { // by its clock, the turn before may still have reports of that time
 		t.last = max(t.last, x.Time)
 	}
 }
@@ -116,7 +116,7 @@ func (t *target) note(s *series, by *server, x *haclaim.Sample, now int64) {
 	}
 	t.reported, t.step = max(t.reported, x.Time), cmp.Or(s.step, t.step)
 	switch {
-	case s.up && x.Value != 1:
+	case s.up && (x.Stale || x.Value == 0):
 		t.failed = max(t.failed, x.Time)
 	case s.up, len(t.ups) == 0 && !x.Stale: // rules go on writing other series of a target that is down
 		t.last = max(t.last, x.Time)
