@@ -19,6 +19,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorate/quorate/internal/base/waiting"
 )
 
 // operatorPairYAML has the external labels of the Prometheus operator, and divides a histogram among the shards of the queue.
@@ -109,9 +111,7 @@ func startHangingLink(t *testing.T, to string) *hangingLink {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if plain, _ := s2.Decode(nil, body); bytes.Contains(plain, []byte("+Inf")) {
-			select {
-			case <-time.After(time.Until(l.end())):
-			case <-r.Context().Done():
+			if waiting.For(r.Context(), time.Until(l.end())) != nil {
 				return
 			}
 		}

@@ -68,7 +68,7 @@ func (m *Maker) SetStarts(day *Day, chunks []chunk.Chunk) (err error) {
 	switch {
 	case s.cumulative:
 		day.Starts = Starts{Cumulative, s.first, s.start}
-	case s.deltas && !(m.Unmixed && s.mixed):
+	case s.deltas && (!m.Unmixed || !s.mixed):
 		day.Starts = Starts{Deltas, s.first, s.start}
 	}
 	return nil

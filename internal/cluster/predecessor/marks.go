@@ -38,11 +38,14 @@ func isMarked(ctx context.Context, name, address string) bool {
 
 // Mark keeps the marks of the met nodes until the context ends. met returns their addresses.
 func Mark(ctx context.Context, met func() map[quorate.NodeID]string) {
+	if !hasMarks {
+		return
+	}
 	held := make(marks)
 	defer held.keep(ctx, nil)
 	ticker := waiting.NewTicker(time.Second)
 	defer ticker.Stop()
-	for hasMarks {
+	for {
 		held.keep(ctx, met())
 		if waiting.On(ctx, ticker.C) != nil {
 			return

@@ -252,7 +252,9 @@ func (a *account) keepLabels(s *series, labels []byte) {
 		s.labels = nil
 	case s.labels == nil:
 		s.labels = bytes.Clone(labels)
-		a.waiting[s.target] = a.waiting[s.target]
+		if _, waits := a.waiting[s.target]; !waits {
+			a.waiting[s.target] = false
+		}
 	}
 }
 

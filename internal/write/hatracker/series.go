@@ -238,11 +238,12 @@ func (s *series) awaitsOwner(me *sender, at int64, h *hearing) bool {
 	if len(t.turns) == 0 || t.owner() == me.server {
 		return false
 	}
-	if owner := s.senderOf(t.owner()); owner != nil && !(owner.gone && owner.ended) {
+	if owner := s.senderOf(t.owner()); owner != nil && (!owner.gone || !owner.ended) {
 		return false
 	}
 	last, isNew := t.turns[len(t.turns)-1], len(s.runs) == 0 || s.tail().marked
-	if last.first && !s.isInOwnersRhythm() && !(isNew && t.mayBeCopy(me.server)) {
+	isLikely := !last.first || s.isInOwnersRhythm() || isNew && t.mayBeCopy(me.server)
+	if !isLikely {
 		return false
 	}
 	return at > last.until && h.now-max(last.began, me.met) < int64(h.timing) && h.account.mayHoldNew()
