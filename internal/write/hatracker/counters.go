@@ -24,13 +24,16 @@ func (t *trend) observe(earlier, later float64, at int64) {
 	case later > earlier:
 		t.rises = min(t.rises+1, enoughRises)
 	case later < earlier:
-		t.fell, t.dips = max(t.fell, at), t.dips || overlap.FallsSlightly(earlier, later)
+		t.fell, t.dips = max(t.fell, at), t.dips || later < 0 || overlap.FallsSlightly(earlier, later)
 	}
 }
 
+// isNamedCounter reports whether its values agree with its name. Many gauges are called …_count or …_sum.
+func (t *trend) isNamedCounter() bool { return t.named && !t.dips }
+
 // falls reports whether PromQL would find a reset between two values.
 func (t *trend) falls(earlier, later float64) bool {
-	if t.named {
+	if t.isNamedCounter() {
 		return later < earlier
 	}
 	return t.rises == enoughRises && !t.dips && overlap.FallsSlightly(earlier, later)
@@ -48,7 +51,7 @@ func (r *run) collides(earlier, later point, step int64, falls bool) bool {
 // dipsFrom reports whether a value is slightly below that of a counter's run which is known only by its rhythm.
 // No server's own data do that, so two servers have the same rhythm.
 func (s *series) dipsFrom(r *run, v float64) bool {
-	return r.step != 0 && s.trend.named && overlap.FallsSlightly(r.last.V, v)
+	return r.step != 0 && s.trend.isNamedCounter() && overlap.FallsSlightly(r.last.V, v)
 }
 
 // collidesWithTail reports whether a sample must not follow the last stored one. A reset is true if the
@@ -66,7 +69,7 @@ func (s *series) collidesWithTail(me *sender, x *haclaim.Sample, step int64) boo
 	case ownReset:
 		falls = false
 	case storedReset:
-		falls = s.trend.named || falls
+		falls = s.trend.isNamedCounter() || falls
 	}
 	return tail.collides(tail.last, point{x.Time, x.Value}, step, falls)
 }

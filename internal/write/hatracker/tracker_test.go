@@ -331,6 +331,17 @@ func TestProtocol28NoCounterFallsWhereTheServerChanges(t *testing.T) {
 	}
 }
 
+func TestAGaugeWithTheNameOfACounterDelaysNoFailover(t *testing.T) {
+	s := newSite(t)
+	for i := range int64(12) {
+		if i < 6 {
+			s.send("a", "threads_count", i*step, float64(100-2*i))
+		}
+		s.send("b", "threads_count", i*step+step/3, float64(99-2*i))
+	}
+	require.Equal(t, "aaaaaabbbbbb", s.servers("threads_count"))
+}
+
 func TestATrueResetDelaysNoFailover(t *testing.T) {
 	s := newSite(t)
 	for i, v := range []float64{100, 110, 120, 130, 0, 10, 20, 30} {
