@@ -1,3 +1,5 @@
+//go:build !skipslow
+
 package node
 
 import (
