@@ -71,10 +71,12 @@ func (c *cluster) expectGaps(t *testing.T, servers map[string]*realPrometheus, t
 	t.Helper()
 	var gaps []time.Duration
 	for target := range targets {
-		selector := fmt.Sprintf(`up{target="%d"}`, target)
-		switches, gap := compareScrapes(t, c, servers, selector, start)
-		if gaps = append(gaps, gap); switches < failovers-1 || switches > failovers || gap > maxGap {
-			t.Errorf("%s changes its server %d times, want %d; its longest gap is %v, want at most %v", selector, switches, failovers, gap, maxGap)
+		for _, form := range []string{`up{target="%d"}`, `shop_orders_total{target="%d",country="at",method="card"}`} {
+			selector := fmt.Sprintf(form, target)
+			switches, gap := compareScrapes(t, c, servers, selector, start)
+			if gaps = append(gaps, gap); switches < failovers-1 || switches > failovers || gap > maxGap {
+				t.Errorf("%s changes its server %d times, want %d; its longest gap is %v, want at most %v", selector, switches, failovers, gap, maxGap)
+			}
 		}
 	}
 	slices.Sort(gaps)

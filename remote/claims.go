@@ -51,9 +51,6 @@ func (h *Handler) deduplicate(ctx context.Context, tenant quorate.TenantID, q *r
 	if err := h.config.Deduplicator.Decide(ctx, &d.asked); err != nil {
 		return d.result, err
 	}
-	if err := d.storeRescued(ctx); err != nil && kindOf(err) != quorate.Invalid {
-		return d.result, err
-	}
 	err := d.storeDecided(ctx)
 	return d.result, stronger(err, d.deferred)
 }
@@ -244,26 +241,6 @@ func (d *deduplication) countDropped() {
 	if d.admitted == liveAccount {
 		d.handler.rates.Refund(d.tenantName, d.options, d.dropped)
 	}
-}
-
-// storeRescued stores the samples that a standby has sent in earlier requests. Those have counted them.
-func (d *deduplication) storeRescued(ctx context.Context) error {
-	out, stored := wire.WriteRequest{Backfill: d.Backfill, Forwarded: d.Forwarded, Tally: new(ledger.Tally)}, []int(nil)
-	for i := range d.claims.withheld {
-		w := &d.claims.withheld[i]
-		claim := &d.asked.Series[w.claim]
-		if len(claim.Rescued) == 0 {
-			continue
-		}
-		haclaim.AddSeries(&out, d.keyOf(w), claim.Rescued)
-		stored, claim.Rescued = append(stored, int(w.series)), nil
-	}
-	if len(stored) == 0 {
-		return nil
-	}
-	out.Labels = labelsFunc(func(i int) ([]byte, error) { return d.releasedLabels(stored[i]) })
-	_, err := d.handler.appender.Append(ctx, d.asked.Tenant, &out)
-	return err
 }
 
 // keyOf returns the key under which a withheld series is stored.

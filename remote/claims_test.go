@@ -119,12 +119,6 @@ func TestCopiesCountAsWrittenAndTakeNothingOfTheRate(t *testing.T) {
 	require.Len(t, a.rows, 2, "a sample and its exemplar")
 }
 
-func TestRescuedSamplesAreStoredFirst(t *testing.T) {
-	h, a := judgedBy(t, &fakeJudge{change: func(r *haclaim.Request) { r.Series[0].Rescued = []haclaim.Sample{{Time: 5}} }})
-	require.Equal(t, http.StatusNoContent, post(h, typeV1, pack(t, v1Request(ofServer("a", 10)))).Code)
-	require.Equal(t, []row{storedUp(5), storedUp(10)}, a.rows)
-}
-
 func TestSamplesThatCannotBeJudgedStayWithTheirSender(t *testing.T) {
 	for name, j := range map[string]*fakeJudge{
 		"no leader": {err: quorate.Errorf(quorate.Unavailable, "no leader")},

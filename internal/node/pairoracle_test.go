@@ -94,7 +94,7 @@ func (s *pairStory) check(t *testing.T, graph func(string) pairGraph, stored []p
 				got, wants = s.invert(got), [2]pairGraph{s.invert(wants[0]), s.invert(wants[1])}
 			}
 			for at := int64(0); at < s.length-s.skew()-s.step; at += pairGrid {
-				if question.truth > 0 && math.Abs(got[at]-question.truth) <= question.slack && !g.down.meets(pairSpan{at - pairWindow, at}) && g.known.has(at) {
+				if question.truth > 0 && math.Abs(got[at]-question.truth) <= question.slack && !g.down.meets(pairSpan{at - pairWindow, at - s.step}) && g.known.has(at-s.step) {
 					continue
 				}
 				if why := s.disagreement(g, at, question.window, question.slack, got, wants); why != "" {
@@ -154,7 +154,8 @@ func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64,
 
 // needsFailover reports whether a server is dead for longer than the failover time, and has scraped the target before.
 func (s *pairStory) needsFailover(g *pairTarget, dead pairSpan) bool {
-	return dead.to-dead.from > 40*pairSecond+s.step && g.known.from < dead.from
+	outlivesSkew := g.known.to-g.known.from > s.skew()+2*s.step
+	return dead.to-dead.from > 40*pairSecond+s.step && g.known.from < dead.from && outlivesSkew
 }
 
 // isTorn reports whether an answer depends on scrapes of which a killed server has sent only some series.
@@ -165,7 +166,11 @@ func (s *pairStory) isTorn(g *pairTarget, within pairSpan, window int64) bool {
 		if lost.to-lost.from > 6*pairSecond || window > 0 && s.skew() > 0 {
 			return lost.meets(within)
 		}
-		hasEnd := slices.ContainsFunc([]int64{g.known.from, g.known.to, g.down.from, g.down.to}, within.has)
+		ends := []int64{g.known.from, g.known.to, g.down.from, g.down.to}
+		for _, dead := range slices.Concat(s.servers[0].dead, s.servers[1].dead) {
+			ends = append(ends, dead.to)
+		}
+		hasEnd := slices.ContainsFunc(ends, within.has)
 		return window > 0 && (hasEnd && lost.meets(within) || lost.meets(pairSpan{within.from, within.from + edge}) || lost.meets(pairSpan{within.to - edge, within.to}))
 	})
 }
@@ -176,16 +181,37 @@ func (s *pairStory) isForgottenInFailover(g *pairTarget, within pairSpan) bool {
 	for _, p := range s.servers {
 		for _, outage := range slices.Concat(p.dead, p.failing[g.name], []pairSpan{g.known, g.down, {g.known.to, g.known.to}}) {
 			failover := pairSpan{outage.from - s.step - s.skew(), outage.from + 100*pairSecond + 2*s.step}
-			if anyMeets(s.forgotten, failover) && failover.meets(within) {
+			waiting := failover
+			for _, late := range slices.Concat(slices.Concat(s.servers[0].late[:]...), slices.Concat(s.servers[1].late[:]...)) {
+				if failover.has(late.from) {
+					waiting.to = max(waiting.to, late.to+40*pairSecond)
+				}
+			}
+			if anyMeets(s.forgotten, waiting) && failover.meets(within) {
 				return true
 			}
 		}
 	}
+	ending := pairSpan{g.job.to, g.job.to + 2*s.step}
+	if lost := slices.DeleteFunc(slices.Clone(s.forgotten), func(at pairSpan) bool { return !at.meets(ending) }); len(lost) > 1 && ending.meets(within) {
+		return true // each has taken one server's marker
+	}
 	return slices.ContainsFunc(s.forgotten, func(at pairSpan) bool {
-		shards := slices.Concat(s.servers[0].late[:], s.servers[1].late[:])
-		anySends := slices.ContainsFunc(shards, func(late []pairSpan) bool { return !anyMeets(late, at) })
 		lately := pairSpan{at.from - 40*pairSecond - s.step, at.to}
-		return anySends && anyMeets(slices.Concat(shards...), lately) && lately.meets(within)
+		for i, p := range s.servers {
+			other := s.servers[1-i]
+			othersLate := slices.Concat(other.late[:]...)
+			sends := slices.ContainsFunc(p.late[:], func(late []pairSpan) bool { return !anyMeets(late, pairSpan{at.from - 6*pairSecond, at.from}) || !anyMeets(late, pairSpan{lately.from, lately.from + 1}) })
+			if sends && anyMeets(othersLate, pairSpan{lately.from, at.to + s.step}) && lately.meets(within) {
+				return true
+			}
+			for _, late := range slices.Concat(p.late[:]...) { // a backlog is held until the other server's may have come
+				if lately.has(late.to) && late.meets(within) && anyMeets(slices.Concat(othersLate, other.dead, other.failing[g.name]), late) {
+					return true
+				}
+			}
+		}
+		return false
 	})
 }
 

@@ -97,8 +97,7 @@ func (j *pairJudge) send(e pairEvent) {
 	}
 	require.NoError(j.t, j.Decide(j.t.Context(), r))
 	for i, s := range r.Series {
-		stored := slices.DeleteFunc(s.Samples, func(x haclaim.Sample) bool { return x.Fate != haclaim.Store })
-		for _, x := range slices.Concat(s.Rescued, stored) {
+		for _, x := range slices.DeleteFunc(s.Samples, func(x haclaim.Sample) bool { return x.Fate != haclaim.Store }) {
 			j.stored = append(j.stored, pairSample{all[i], x.Time, x.Value})
 		}
 	}
@@ -112,10 +111,16 @@ func (j *pairJudge) pass(until int64) {
 	}
 }
 
+// rareStories are the seeds of stories in which several faults meet. Few random ones need the same rules.
+var rareStories = []uint64{
+	1093, 2055, 2111, 2152, 2209, 3270, 4126, 5184, 5285, 6117, 16226, 16264, 16279, 19028, 19205, 19244, 30007, 30024, 30209, 30265, 31111,
+	100306, 100332, 100670, 101237, 101590, 101895, 102049, 102119, 102355, 102848, 103173, 104596, 104829, 104874, 105861, 106125, 108084,
+	108726, 108921, 200863, 202287, 202611, 203685, 206537, 208210, 208858, 301124, 304895, 305340,
+}
+
 func TestProtocol28TheTrackerJoinsAPairLikeOnePrometheus(t *testing.T) {
 	t.Parallel()
-	for round := range testsize.Rounds(t, 300) {
-		seed := testsize.Seed(t, uint64(round))
+	live := func(seed uint64) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			story, j := newPairStory(rand.New(rand.NewPCG(seed, 28)), "restart"), newPairJudge(t)
 			for _, e := range story.events {
@@ -132,5 +137,11 @@ func TestProtocol28TheTrackerJoinsAPairLikeOnePrometheus(t *testing.T) {
 			j.pass(j.now + pairWindow)
 			story.check(t, story.graphOf(t, j.stored), j.stored)
 		})
+	}
+	for _, seed := range rareStories {
+		live(seed)
+	}
+	for round := range testsize.Rounds(t, 300) {
+		live(testsize.Seed(t, uint64(round)))
 	}
 }

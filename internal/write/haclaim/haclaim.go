@@ -6,7 +6,6 @@ import (
 	"context"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/internal/model/wire"
 	"github.com/quorate/quorate/internal/tenant/limits"
 )
 
@@ -48,9 +47,6 @@ type Series struct {
 
 	// Standby is set by Decide if another server owns the series.
 	Standby bool
-	// Rescued is set by Decide: earlier samples of a standby that fill the owner's silence. They are
-	// to be stored as well.
-	Rescued []Sample
 	// Rejected is set for Stored if a limit has rejected the series.
 	Rejected bool
 }
@@ -67,19 +63,6 @@ type Sample struct {
 	// Stale means that it is a staleness marker.
 	Stale bool
 	Fate  Fate
-}
-
-// AddSeries adds a series with some samples to a write request.
-func AddSeries(out *wire.WriteRequest, key wire.SeriesKey, samples []Sample) {
-	for _, x := range samples {
-		if x.Histogram != nil {
-			out.Histograms = append(out.Histograms, wire.RequestHistogram{Timestamp: x.Time, StartTimestamp: x.Start, Encoded: x.Histogram})
-			continue
-		}
-		out.Timestamps, out.Values = append(out.Timestamps, x.Time), append(out.Values, x.Value)
-		out.StartTimestamps = append(out.StartTimestamps, x.Start)
-	}
-	out.Series = append(out.Series, wire.RequestSeries{Key: key, FloatEnd: uint32(len(out.Timestamps)), HistogramEnd: uint32(len(out.Histograms))})
 }
 
 // Fate is what happens to a sample.

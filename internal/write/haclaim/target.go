@@ -2,6 +2,7 @@ package haclaim
 
 import (
 	"math/bits"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/common/model"
@@ -46,6 +47,12 @@ func OriginOf(canonical []byte, clusterLabel string) (o Origin) {
 	}
 	o.Target = mix(mix(o.Pair, job), instance)
 	return o
+}
+
+// IsReport reports whether Prometheus may write the series while the scrapes of its target fail: it is about a scrape, or a rule's result.
+func (o Origin) IsReport() bool {
+	metric := string(o.Metric)
+	return o.Scraped && (metric == "up" || strings.HasPrefix(metric, "scrape_") || strings.HasPrefix(metric, "ALERTS") || strings.Contains(metric, ":"))
 }
 
 // TargetMatchers selects the series that have the Target of one with canonical labels. It leaves out

@@ -40,11 +40,10 @@ type account struct {
 	servers map[serverKey]*server
 	// unstored counts the series without a stored sample.
 	unstored int
-	// waiting has the targets of the series with labels. It is true for those that have changed since they were swept.
-	waiting map[*target]bool
-	touched bool
+	// waiting has the series with held samples that time alone may release.
+	waiting map[*series]struct{}
 	// unwritten are released samples that the judge has yet to store.
-	unwritten []release
+	unwritten releases
 }
 
 type serverKey struct {
@@ -52,12 +51,12 @@ type serverKey struct {
 	replica name
 }
 
-const targetBytes, serverBytes = 320, 192
+const targetBytes, serverBytes = 512, 96
 
 func newAccount(key accountKey, anyHash uint64, total *atomic.Int64) *account {
 	return &account{
 		accountKey: key, anyHash: anyHash, total: total, reading: make(chan struct{}, 1), series: make(map[uint64]*series), targets: make(map[uint64]*target),
-		servers: make(map[serverKey]*server), waiting: make(map[*target]bool),
+		servers: make(map[serverKey]*server), waiting: make(map[*series]struct{}),
 	}
 }
 
@@ -74,21 +73,14 @@ func (a *account) mayHoldNew() bool {
 	return 2*a.unstored <= len(a.series)+always
 }
 
-// touch notes that the held samples of a target may be due.
-func (a *account) touch(t *target) {
-	if _, waits := a.waiting[t]; waits {
-		a.waiting[t], a.touched = true, true
-	}
-}
-
 // judgeAll judges the undecided claims whose targets have been read. It returns those of the others that have labels.
 func (a *account) judgeAll(q *question, h *hearing) (unread []*claim) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.timing, h.mayChange, h.previous = q.timing, false, nil
+	a.timing = q.timing
 	for i := range q.claims {
 		c := &q.claims[i]
-		s := a.find(c.hash, h.previous)
+		s := a.series[c.hash]
 		switch {
 		case s != nil && q.rejected && !s.admitted:
 			a.forget(s)
@@ -101,49 +93,15 @@ func (a *account) judgeAll(q *question, h *hearing) (unread []*claim) {
 			}
 		}
 	}
-	if h.overdue {
-		a.changeServers(q, h)
-	}
+	h.conclude()
 	return unread
-}
-
-// changeServers lets the targets of a question change their servers, and releases what its series hold.
-func (a *account) changeServers(q *question, h *hearing) {
-	h.mayChange, h.overdue = true, false
-	for range 2 { // a series may be released by the change of a later one
-		for i := range q.claims {
-			c := &q.claims[i]
-			s := a.series[c.hash]
-			if s == nil || len(c.samples) == 0 {
-				continue
-			}
-			if me := s.senderNamed(c.replica); me != nil {
-				a.update(s, func() {
-					s.settle(me, h.clockAt(me.last), h)
-					s.answer(c, me, h)
-				})
-			}
-		}
-	}
-}
-
-// find returns a series, or nil. Servers repeat their series in one order, so it first tries the one that
-// has followed the previous series before. That reads memory in order, where the map waits for it twice.
-func (a *account) find(hash uint64, previous *sender) *series {
-	if previous == nil {
-		return a.series[hash]
-	}
-	if s := previous.next; s == nil || s.hash != hash || s.forgotten {
-		previous.next = a.series[hash]
-	}
-	return previous.next
 }
 
 // targetOf returns the target of an origin.
 func (a *account) targetOf(origin haclaim.Origin) *target {
 	t := a.targets[origin.Target]
 	if t == nil {
-		t = &target{key: origin.Target, pair: origin.Pair, scraped: origin.Scraped, last: never, reported: never, begun: never, woke: never, failed: never}
+		t = newTarget(origin)
 		a.targets[origin.Target] = t
 		a.charge(targetBytes)
 	}
@@ -151,10 +109,10 @@ func (a *account) targetOf(origin haclaim.Origin) *target {
 }
 
 // add adds a series without samples.
-func (a *account) add(hash uint64, origin haclaim.Origin) *series {
+func (a *account) add(hash uint64, canonical []byte, clusterLabel string) *series {
+	origin := haclaim.OriginOf(canonical, clusterLabel)
 	t := a.targetOf(origin)
-	s := &series{hash: hash, target: t, up: string(origin.Metric) == "up"}
-	s.report = s.up || bytes.HasPrefix(origin.Metric, []byte("scrape_"))
+	s := &series{hash: hash, labels: bytes.Clone(canonical), target: t, up: string(origin.Metric) == "up", report: origin.IsReport()}
 	s.runs = s.oneRun[:0]
 	s.trend = trend{fell: never, named: overlap.IsCounterName(origin.Metric)}
 	a.series[hash], t.series = s, append(t.series, s)
@@ -179,12 +137,8 @@ func (a *account) update(s *series, change func()) {
 // judge sets the fates of a claim's samples, unless the storage must be read first. s is nil for a new series.
 func (a *account) judge(q *question, s *series, c *claim, h *hearing) (done bool) {
 	if s == nil {
-		s = a.add(c.hash, haclaim.OriginOf(c.labels, q.clusterLabel))
+		s = a.add(c.hash, c.labels, q.clusterLabel)
 		s.expires = h.now + h.timing.reach(0)
-	}
-	me := s.senderNamed(c.replica)
-	if me == nil && c.labels == nil && !h.imported { // its first samples may have to be stored by the sweep
-		return false
 	}
 	if !s.target.hasRead(c.around(h.timing.patience(0))) {
 		return false
@@ -195,27 +149,27 @@ func (a *account) judge(q *question, s *series, c *claim, h *hearing) (done bool
 			a.judgeImport(s, c, h)
 			return
 		}
+		me := s.senderNamed(c.replica)
 		if me == nil {
-			me = s.addSender(a.serverOf(s.target, c.replica, h.now), c.samples[0].Time, h.now)
+			me = s.addSender(a.serverOf(s.target, c.replica), c.samples[0].Time)
 		}
 		s.judge(c, me, h)
-		h.previous = me
 	})
 	s.expires = h.now + s.lifetime(h.timing)
 	return true
 }
 
-// lifetime returns for how long the series is remembered without samples. After its first one, it may be of a slow job.
+// lifetime returns for how long the series is remembered without samples.
 func (s *series) lifetime(t timing) int64 {
-	if s.step == 0 && len(s.senders) > 0 && len(s.runs) > 0 && !s.tail().marked {
-		return longestStep
+	if len(s.senders) > 0 && len(s.runs) > 0 && !s.tail().isEnded() {
+		return t.memory(s.step)
 	}
 	return t.reach(s.step)
 }
 
 // judgeImport lets the samples of a claim fill gaps. No live server waits for their sender.
 func (a *account) judgeImport(s *series, c *claim, h *hearing) {
-	me := sender{server: a.serverOf(s.target, c.replica, h.now)}
+	me := sender{server: a.serverOf(s.target, c.replica), marked: never, fell: never}
 	if len(c.samples) > 1 {
 		me.step = c.samples[1].Time - c.samples[0].Time
 		s.step = max(s.step, me.step)
@@ -226,42 +180,34 @@ func (a *account) judgeImport(s *series, c *claim, h *hearing) {
 	s.admitted, s.granted = s.granted, true
 }
 
-func (s *series) isOwnedByAnother(replica name) bool {
-	tail := s.tail()
-	return tail != nil && tail.by != nil && tail.by.name != replica
+// fill returns the fate of an imported sample.
+func (s *series) fill(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
+	p := s.placeOf(me, x)
+	switch {
+	case p.isInside():
+		return storeIf(p.ownBefore)
+	case x.Stale:
+		return storeIf(p.ownBefore && (p.after == nil || p.ownAfter || p.after.first.T-p.T > h.timing.horizon(p.step)))
+	case !p.isGap(h):
+		return haclaim.Drop
+	}
+	return s.insert(me, &p, h)
 }
 
-func (a *account) serverOf(t *target, replica name, now int64) *server {
+func (a *account) serverOf(t *target, replica name) *server {
 	key := serverKey{t.pair, replica}
 	if a.servers[key] == nil {
-		a.servers[key] = &server{name: replica, newest: never, heard: now}
+		a.servers[key] = &server{name: replica}
 		a.charge(serverBytes)
 	}
 	return a.servers[key]
-}
-
-// keepLabels lets the sweep store the held samples of a series, if they are its first or its last.
-func (a *account) keepLabels(s *series, labels []byte) {
-	if labels == nil && s.labels == nil {
-		return
-	}
-	samples, marker := s.holds()
-	tail := s.tail()
-	switch {
-	case !samples, !marker && tail != nil && tail.by != nil && !tail.marked:
-		s.labels = nil
-	case s.labels == nil:
-		s.labels = bytes.Clone(labels)
-		if _, waits := a.waiting[s.target]; !waits {
-			a.waiting[s.target] = false
-		}
-	}
 }
 
 // forget removes a series, and its target with the last one.
 func (a *account) forget(s *series) {
 	t := s.target
 	delete(a.series, s.hash)
+	delete(a.waiting, s)
 	a.charge(-s.bytes())
 	if len(s.runs) == 0 {
 		a.unstored--
@@ -274,7 +220,6 @@ func (a *account) forget(s *series) {
 	t.series, t.ups, t.forgotten = slices.DeleteFunc(t.series, isForgotten), slices.DeleteFunc(t.ups, isForgotten), 0
 	if len(t.series) == 0 {
 		delete(a.targets, t.key)
-		delete(a.waiting, t)
 		a.charge(-targetBytes)
 	}
 }

@@ -1,7 +1,8 @@
 package hatracker
 
 import (
-	"github.com/quorate/quorate/internal/write/haclaim"
+	"cmp"
+
 	"github.com/quorate/quorate/internal/write/overlap"
 )
 
@@ -9,67 +10,105 @@ import (
 type trend struct {
 	// fell is the time of the last stored sample that is lower than the one before.
 	fell int64
+	// peak is the value before that.
+	peak float64
 	// named means that its name says so, or that it has histograms.
 	named bool
-	// dips means that it has fallen as no counter does. rises counts up to enoughRises.
-	dips  bool
+	// missing is the number of rises that it takes to pass for a counter again, after it has fallen as none does.
+	missing uint8
+	// rises counts up to enoughRises.
 	rises uint8
 }
 
-const enoughRises = 3
+const enoughRises, risesAfterDip = 3, 20
 
 // observe notes two neighbouring stored values, the later of which has a time.
 func (t *trend) observe(earlier, later float64, at int64) {
 	switch {
 	case later > earlier:
-		t.rises = min(t.rises+1, enoughRises)
+		t.rises, t.missing = min(t.rises+1, enoughRises), max(t.missing, 1)-1
 	case later < earlier:
-		t.fell, t.dips = max(t.fell, at), t.dips || later < 0 || overlap.FallsSlightly(earlier, later)
+		t.fell, t.peak = at, earlier
+		if later < 0 || overlap.FallsSlightly(earlier, later) {
+			t.missing = risesAfterDip
+		}
 	}
 }
 
 // isNamedCounter reports whether its values agree with its name. Many gauges are called …_count or …_sum.
-func (t *trend) isNamedCounter() bool { return t.named && !t.dips }
+func (t *trend) isNamedCounter() bool { return t.named && t.missing == 0 }
 
 // falls reports whether PromQL would find a reset between two values.
 func (t *trend) falls(earlier, later float64) bool {
 	if t.isNamedCounter() {
 		return later < earlier
 	}
-	return t.rises == enoughRises && !t.dips && overlap.FallsSlightly(earlier, later)
+	return t.rises == enoughRises && t.missing == 0 && overlap.FallsSlightly(earlier, later)
 }
 
-// collides reports whether a sample of another server than that of a run is too near to it.
-// After a marker, and beside a run that may be its server's own, only a fall counts.
-func (r *run) collides(earlier, later point, step int64, falls bool) bool {
-	if !falls && (r.marked && r.last == earlier || r.isAnonymous()) {
-		return false
-	}
-	return overlap.Collide(later.T-earlier.T, step, falls)
-}
-
-// dipsFrom reports whether a value is slightly below that of a counter's run which is known only by its rhythm.
-// No server's own data do that, so two servers have the same rhythm.
-func (s *series) dipsFrom(r *run, v float64) bool {
-	return r.step != 0 && s.trend.isNamedCounter() && overlap.FallsSlightly(r.last.V, v)
-}
-
-// collidesWithTail reports whether a sample must not follow the last stored one. A reset is true if the
-// sample's own server has seen it. If only the other one has, the sample is from before that reset.
-func (s *series) collidesWithTail(me *sender, x *haclaim.Sample, step int64) bool {
-	tail := s.tail()
-	if tail == nil || s.isOwn(tail, me, x.Time) && !s.dipsFrom(tail, x.Value) {
-		return false
-	}
-	safe, falls := overlap.SafeDistance(step), s.trend.falls(tail.last.V, x.Value)
-	ownReset, storedReset := tail.last.T-safe < me.fell && me.fell <= x.Time, tail.last.T-safe < s.trend.fell
-	isSameReset := me.fell <= x.Time && max(me.fell-s.trend.fell, s.trend.fell-me.fell) < safe
+// compareToTail returns 1 if a server has read a counter after its last stored value, -1 if before, and 0 if that does not show.
+// A value is later if only its own server has seen a reset, and earlier if only the other one has.
+func (s *series) compareToTail(me *sender, x point, step int64) int {
+	tail, safe := s.tail().last, overlap.SafeDistance(step)
+	hasSeenReset := me.fell <= x.T
 	switch {
-	case isSameReset, storedReset && tail.by == nil: // the judge before may have got the server's
-	case ownReset:
-		falls = false
-	case storedReset:
-		falls = s.trend.isNamedCounter() || falls
+	case hasSeenReset && max(me.fell-s.trend.fell, s.trend.fell-me.fell) < safe: // it is the same one
+	case hasSeenReset && me.fell > tail.T-safe && x.V <= tail.V/2:
+		return 1
+	case s.trend.fell > tail.T-safe && x.V > s.trend.peak/2:
+		return -1
 	}
-	return tail.collides(tail.last, point{x.Time, x.Value}, step, falls)
+	return cmp.Compare(x.V, tail.V)
+}
+
+// compareHeld returns the times of a server's last held value that was read before the last stored one, and of the first
+// that was read after it. They are never and forever if there is none. The first is forever if all were read before.
+func (s *series) compareHeld(me *sender, step int64) (earlier, later int64) {
+	earlier = never
+	for _, x := range me.held {
+		switch s.compareToTail(me, point{x.Time, x.Value}, step) {
+		case 1:
+			return earlier, x.Time
+		case -1:
+			earlier = x.Time
+		}
+	}
+	if earlier == me.held[len(me.held)-1].Time {
+		return forever, forever
+	}
+	return earlier, forever
+}
+
+// collides reports whether a value is too near to those of another server.
+func (s *series) collides(me *sender, p *place) bool {
+	if p.ownBefore && p.after == nil {
+		return false
+	}
+	fallsTo, fallsFrom := s.addedFalls(me, p)
+	if p.before != nil && !p.ownBefore && p.before.collides(p.T-p.before.last.T, p.step, fallsTo) {
+		return true
+	}
+	return p.after != nil && !p.ownAfter && p.after.collides(p.after.first.T-p.T, p.step, fallsFrom)
+}
+
+// addedFalls reports on which sides of a value a counter would have a reset that it does not have now.
+func (s *series) addedFalls(me *sender, p *place) (before, after bool) {
+	before = p.before != nil && s.trend.falls(p.before.last.V, p.V)
+	after = p.after != nil && s.trend.falls(p.V, p.after.first.V)
+	switch {
+	case p.before == nil:
+	case p.after == nil && s.trend.isNamedCounter():
+		before = s.compareToTail(me, p.point, p.step) < 0
+	case p.after == nil:
+	case s.trend.falls(p.before.last.V, p.after.first.V):
+		return before && after, before && after
+	case p.ownBefore: // the other server has yet to see this one's reset
+		after = after || before
+	}
+	return before, after
+}
+
+// collides is overlap.Collide for a value at a distance from the run. Beside one that may be of the same server, only a fall counts.
+func (r *run) collides(distance, step int64, falls bool) bool {
+	return (falls || !r.isAnonymous()) && overlap.Collide(distance, step, falls)
 }

@@ -1,13 +1,10 @@
 // Package hatracker stores each target of an HA pair from one server at a time (PROTOCOL 28).
 //
-// The servers may send to different nodes, so one node judges all series of a target: the leader of one
-// current set (leaders.go). Its table (table.go) remembers the turns of the target's servers (target.go), and
-// holds a standby's samples until the owner's of their time have come (series.go). If those are overdue, the
-// whole target changes its server at one sample time, and the held samples are stored after all. So no sender waits.
+// The servers may send to different nodes, so one node judges all series of a target: the leader of one current set (leaders.go).
+// It divides the target's time into turns (target.go), and stores a value if its time is in its server's turn (values.go).
+// A standby's values are held until the owner's of their time have come. If those are overdue, the standby's turn begins
+// (failover.go), and the judge stores what it holds (sweep.go). So no sender waits. Staleness markers have a rule of their own (markers.go).
 //
-// Older samples only fill gaps (runs.go). Held samples that no later request would release, such as
-// staleness markers, are stored by the judge itself (sweep.go).
-//
-// The table is only a cache: a new judge reads each series from the storage. The metadata list an elected
-// server for each pair (elections.go), which matters only if the stored times do not show whose they are.
+// The table is only a cache: a new judge reads each target from the storage (load.go), and tells the server of its
+// samples by their times (stranger.go). The metadata list an elected server for each pair (elections.go), which only breaks ties.
 package hatracker

@@ -2,7 +2,6 @@ package hatracker
 
 import (
 	"context"
-	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -59,19 +58,15 @@ func (e *elections) roundLocked(election *clusterstate.Election) *round {
 }
 
 // serversOf divides the series of a request into runs with equal HA labels.
-func serversOf(r *haclaim.Request) iter.Seq[[]haclaim.Series] {
-	return func(yield func([]haclaim.Series) bool) {
-		for rest := r.Series; len(rest) > 0; {
-			n := 1
-			for n < len(rest) && rest[n].Cluster == rest[0].Cluster && rest[n].Replica == rest[0].Replica {
-				n++
-			}
-			if !yield(rest[:n]) {
-				return
-			}
-			rest = rest[n:]
+func serversOf(r *haclaim.Request) (runs [][]haclaim.Series) {
+	for rest := r.Series; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].Cluster == rest[0].Cluster && rest[n].Replica == rest[0].Replica {
+			n++
 		}
+		runs, rest = append(runs, rest[:n]), rest[n:]
 	}
+	return runs
 }
 
 // electedOf returns the elected server of an HA cluster, or "".
@@ -84,9 +79,9 @@ func electedOf(m *clusterstate.Map, tenant quorate.TenantID, cluster string) str
 
 // electFirst elects the first server of each new HA cluster of a request, as far as the limits allow.
 // Prometheus does not overwrite a series' own cluster label, so beside other values, only one with the metric up counts.
-func (t *Tracker) electFirst(ctx context.Context, r *haclaim.Request) {
-	alone := !slices.ContainsFunc(r.Series, func(s haclaim.Series) bool { return s.Cluster != r.Series[0].Cluster })
-	for run := range serversOf(r) {
+func (t *Tracker) electFirst(ctx context.Context, r *haclaim.Request, runs [][]haclaim.Series) {
+	alone := !slices.ContainsFunc(runs, func(run []haclaim.Series) bool { return run[0].Cluster != r.Series[0].Cluster })
+	for _, run := range runs {
 		m := t.meta.Map()
 		if m.Election(r.Tenant, run[0].Cluster) != nil || run[0].Replica == "" {
 			continue
@@ -101,10 +96,10 @@ func (t *Tracker) electFirst(ctx context.Context, r *haclaim.Request) {
 }
 
 // electSuccessors proposes the servers of a request whose samples are stored. The metadata leader agrees if no
-// node stores those of the elected ones. q has the answers.
-func (t *Tracker) electSuccessors(ctx context.Context, r *haclaim.Request, q *question) {
-	m, claims := t.meta.Map(), q.claims
-	for run := range serversOf(r) {
+// node stores those of the elected ones. The claims have the answers.
+func (t *Tracker) electSuccessors(ctx context.Context, r *haclaim.Request, runs [][]haclaim.Series, claims []claim) {
+	m := t.meta.Map()
+	for _, run := range runs {
 		var silence int64
 		for i := range run {
 			silence = max(silence, claims[i].silence)
@@ -164,7 +159,7 @@ func (t *Tracker) propose(ctx context.Context, command clusterstate.Elect) {
 // noteProgress notes how far the elected servers have come.
 func (t *Tracker) noteProgress(r *haclaim.Request) {
 	m, now := t.meta.Map(), t.now()
-	for run := range serversOf(r) {
+	for _, run := range serversOf(r) {
 		election := m.Election(r.Tenant, run[0].Cluster)
 		if election == nil || election.Current().Replica != run[0].Replica {
 			continue

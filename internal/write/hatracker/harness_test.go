@@ -46,9 +46,9 @@ type site struct {
 	now    int64
 	// stored has the samples of each series, which are named like "metric" or "metric@instance".
 	stored map[string]map[int64]storedSample
-	// reads counts the queriers. unreadable is their error.
-	reads      int
-	unreadable error
+	// reads counts the queriers. unreadable is their error, and unwritable that of the judge's own writes.
+	reads                  int
+	unreadable, unwritable error
 }
 
 // storedSample has the first letter of its server, in upper case for a marker.
@@ -109,6 +109,9 @@ func (s *site) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) 
 }
 
 func (s *site) append(_ context.Context, _ quorate.TenantID, in *wire.WriteRequest) (wire.WriteResult, error) {
+	if s.unwritable != nil {
+		return wire.WriteResult{}, s.unwritable
+	}
 	for i := range in.Series {
 		canonical, _ := in.Labels.CanonicalLabels(nil, i)
 		from, to := in.RowsOf(i)
@@ -158,9 +161,6 @@ func (s *site) write(r *haclaim.Request) haclaim.Fate {
 	s.t.Helper()
 	series := &s.decide(r).Series[0]
 	stored, _ := r.LabelsOf(0)
-	for _, x := range series.Rescued {
-		s.put(stored, x)
-	}
 	for _, x := range series.Samples {
 		if x.Fate == haclaim.Store {
 			s.put(stored, x)

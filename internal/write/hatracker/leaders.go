@@ -1,6 +1,7 @@
 package hatracker
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -158,7 +159,7 @@ func (t *Tracker) answer(ctx context.Context, q *question, term uint64) error {
 	}
 	a, full := t.table.accountOf(q, term)
 	defer t.table.leave(a, false)
-	err := t.table.answer(ctx, q, &hearing{account: a, timing: q.timing, now: t.now().UnixMilli(), imported: q.imported, noMemory: full})
-	t.storeDue(ctx, a, false)
-	return err
+	h := &hearing{account: a, timing: q.timing, now: t.now().UnixMilli(), imported: q.imported, noMemory: full}
+	err := t.table.answer(ctx, q, h)
+	return cmp.Or(err, t.storeReleased(ctx, a, h.released))
 }

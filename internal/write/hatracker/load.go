@@ -80,7 +80,7 @@ func (a *account) load(q *question, t *target, within span, set storage.SeriesSe
 			return err
 		}
 		canonical := lookup.Canonical(set.At().Labels())
-		a.loadSeries(haclaim.Hash(q.tenant, canonical, options), haclaim.OriginOf(canonical, q.clusterLabel), stored, h)
+		a.loadSeries(haclaim.Hash(q.tenant, canonical, options), canonical, q.clusterLabel, stored, h)
 	}
 	if err := set.Err(); err != nil {
 		return err
@@ -90,17 +90,17 @@ func (a *account) load(q *question, t *target, within span, set storage.SeriesSe
 	t.read = slices.DeleteFunc(t.read, within.covers)
 	t.read = append(t.read, within)
 	if len(t.turns) == 0 {
-		t.resume()
+		t.resume(h)
 	}
 	return nil
 }
 
-func (a *account) loadSeries(hash uint64, origin haclaim.Origin, stored []overlap.Sample, h *hearing) {
+func (a *account) loadSeries(hash uint64, canonical []byte, clusterLabel string, stored []overlap.Sample, h *hearing) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := a.series[hash]
 	if s == nil {
-		s = a.add(hash, origin)
+		s = a.add(hash, canonical, clusterLabel)
 	}
 	a.update(s, func() { s.load(stored, h.timing) })
 	if len(stored) > 0 {
@@ -109,82 +109,27 @@ func (a *account) loadSeries(hash uint64, origin haclaim.Origin, stored []overla
 	s.expires = max(s.expires, h.now+h.timing.reach(s.step))
 }
 
-// resume finds the series that their stored server may go on with: all but those that lag behind a change of that server.
-func (t *target) resume() {
-	var before, after, newest *run
-	for _, s := range t.series {
-		tail := s.tail()
-		if tail == nil || tail.marked {
-			continue
-		}
-		t.reported = max(t.reported, s.last())
-		if len(t.ups) == 0 || s.up && tail.last.V > 0 {
-			t.last = max(t.last, s.last())
-		}
-		if tail.step != 0 && (newest == nil || tail.last.T > newest.last.T) {
-			newest = tail
-		}
-		if s.hasChangedServer() && (after == nil || tail.first.T > after.first.T) {
-			before, after = &s.runs[len(s.runs)-2], tail
-		}
-	}
-	for _, s := range t.series {
-		if tail := s.tail(); tail != nil && tail.step == 0 && newest != nil && newest.isOf(nil, tail.last.T) { // too young to show its rhythm
-			tail.step = newest.step
-		}
-		lags := after != nil && s.last() < after.first.T && before.isOf(nil, s.last())
-		s.resumed = len(s.runs) > 0 && !s.tail().marked && !lags
-	}
-}
-
-// hasChangedServer reports whether the last two runs that were read have different rhythms.
-func (s *series) hasChangedServer() bool {
-	before := s.runAt(len(s.runs) - 2)
-	return before != nil && !before.isOf(nil, s.last())
-}
-
 // load takes in stored samples, as far as the runs lack them.
 func (s *series) load(stored []overlap.Sample, t timing) {
 	step, rhythm := stepOf(stored)
 	s.step = cmp.Or(s.step, step)
 	isNew, added := len(s.runs) == 0, false
-	for i, x := range stored {
-		at, p, stale := s.search(x.T), point{x.T, x.V}, value.IsStaleNaN(x.V)
-		if isNew && at > 0 {
-			s.trend.observe(s.runs[at-1].last.V, x.V, x.T)
+	for _, x := range stored {
+		before, _ := s.around(x.T)
+		p, stale := point{x.T, x.V}, value.IsStaleNaN(x.V)
+		if isNew && before != nil {
+			s.trend.observe(before.last.V, x.V, x.T)
 		}
 		switch {
-		case at < len(s.runs) && s.runs[at].first.T <= x.T:
+		case before != nil && x.T <= before.last.T:
 			added = false
-		case added && at > 0 && s.runs[at-1].last.T == stored[i-1].T && (stale || s.runs[at-1].continuesWith(x.T, t.patience(step))):
-			s.runs[at-1].add(p, stale)
+		case stale && added:
+			before.marker, added = x.T, false
+		case stale:
+		case added && before.continuesWith(x.T, t.patience(step)):
+			before.last = p
 		default:
-			s.runs, added = slices.Insert(s.runs, at, run{step: rhythm, first: p, last: p, marked: stale}), true
+			s.runs, added = slices.Insert(s.runs, s.search(x.T), run{by: stranger, step: rhythm, first: p, last: p, marker: never}), true
 		}
 	}
-}
-
-func (r *run) continuesWith(t, patience int64) bool {
-	if r.step == 0 {
-		return !r.marked && t-r.last.T <= patience
-	}
-	return !r.marked && 2*(t-r.last.T) < 3*r.step && inRhythm(t-r.last.T, r.step)
-}
-
-// stepOf returns the median distance of samples, or 0 without two. rhythm is the same if most keep to it, and else 0.
-func stepOf(stored []overlap.Sample) (step, rhythm int64) {
-	if len(stored) < 2 {
-		return 0, 0
-	}
-	distances := make([]int64, len(stored)-1)
-	for i := range distances {
-		distances[i] = stored[i+1].T - stored[i].T
-	}
-	slices.Sort(distances)
-	step = distances[(len(distances)-1)/2]
-	kept := len(slices.DeleteFunc(distances, func(distance int64) bool { return !inRhythm(distance, step) }))
-	if kept > 1 && 2*kept >= len(stored) {
-		return step, step
-	}
-	return step, 0
 }

@@ -5,17 +5,16 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/write/haclaim"
-	"github.com/quorate/quorate/internal/write/overlap"
 )
 
-// run is a stretch of one server's stored samples, without a gap. A marker ends it.
+// run is a stretch of one server's stored values, without a gap.
 type run struct {
-	// by is nil if the run was read from the storage. step is then that of its rhythm, or 0 if it has none.
-	by   *server
-	step int64
-	// last has the time of its last sample, and the last value that is no marker.
+	by *server
+	// step is that of the rhythm of a stranger's run, or 0 if it has none.
+	step        int64
 	first, last point
-	marked      bool
+	// marker is the time of the staleness marker that follows it, or never.
+	marker int64
 }
 
 // point is the time and the value of a sample.
@@ -24,81 +23,22 @@ type point struct {
 	V float64
 }
 
-// isOf reports whether a server's sample at a time is known to belong with the run.
-func (r *run) isOf(sender *server, t int64) bool {
-	if r.step == 0 {
-		return r.by == sender
+func (r *run) isEnded() bool { return r.marker != never }
+
+func (r *run) endsBy(t int64) bool { return r.isEnded() && r.marker <= t }
+
+// dueBy returns when the last scrape up to a time was due, if the run had gone on. That is the
+// same for all series of a scrape, also for those in a late request.
+func (r *run) dueBy(t, step int64) int64 {
+	if r.last.T > t {
+		return t
 	}
-	return inRhythm(t-r.first.T, r.step) || inRhythm(t-r.last.T, r.step)
-}
-
-// takes is isOf for a further sample. Two servers may have nearly the same times.
-func (r *run) takes(sender *server, t int64) bool {
-	return r.isOf(sender, t) && (r.step == 0 || max(t-r.last.T, r.first.T-t) > r.step/2)
-}
-
-// isAnonymous reports whether nothing shows whose the run is.
-func (r *run) isAnonymous() bool { return r.by == nil && r.step == 0 }
-
-// add makes a sample the last one.
-func (r *run) add(x point, stale bool) {
-	r.last.T, r.marked = x.T, stale
-	if !stale {
-		r.last.V = x.V
-	}
+	tolerance := step / 20
+	return t - max((t-r.last.T+tolerance)%step-tolerance, 0)
 }
 
 // tail returns the last run, or nil.
-func (s *series) tail() *run {
-	if len(s.runs) == 0 {
-		return nil
-	}
-	return &s.runs[len(s.runs)-1]
-}
-
-// last returns the time of the last stored sample, or never.
-func (s *series) last() int64 {
-	if len(s.runs) == 0 {
-		return never
-	}
-	return s.tail().last.T
-}
-
-// extend records a sample that is stored in the gap before the run at a position.
-func (s *series) extend(at int, by *server, x *haclaim.Sample, t timing) {
-	p := point{x.Time, x.Value}
-	if at > 0 {
-		before := &s.runs[at-1]
-		if x.Stale || before.by == by && !before.marked && x.Time-before.last.T <= t.patience(s.step) {
-			if before.by == by {
-				before.add(p, x.Stale)
-				return
-			}
-			p.V = before.last.V
-		}
-	}
-	s.runs = slices.Insert(s.runs, at, run{by: by, first: p, last: p, marked: x.Stale})
-}
-
-// fill returns the fate of a sample that does not continue its series. It is stored among those of its own server, and in gaps.
-func (s *series) fill(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
-	at := s.search(x.Time)
-	before, after := s.runAt(at-1), s.runAt(at)
-	switch {
-	case after != nil && after.first.T <= x.Time && s.isOwn(after, me, x.Time):
-		return haclaim.Store
-	case after != nil && after.first.T <= x.Time, !s.hasRoom(before, after, me, x, h):
-		return haclaim.Drop
-	}
-	s.extend(at, me.server, x, h.timing)
-	return haclaim.Store
-}
-
-// search returns the position of the first run that does not end before a time.
-func (s *series) search(t int64) int {
-	at, _ := slices.BinarySearchFunc(s.runs, t, func(r run, t int64) int { return cmp.Compare(r.last.T, t) })
-	return at
-}
+func (s *series) tail() *run { return s.runAt(len(s.runs) - 1) }
 
 func (s *series) runAt(i int) *run {
 	if i < 0 || i >= len(s.runs) {
@@ -107,48 +47,90 @@ func (s *series) runAt(i int) *run {
 	return &s.runs[i]
 }
 
-// isOwn reports whether a run, which may be nil, counts as that of a server with a sample at a time.
-func (s *series) isOwn(r *run, me *sender, t int64) bool {
-	return r != nil && (r.takes(me.server, t) || r.isAnonymous() && me.preferred && len(s.senders) == 1)
+// last returns the time of the last stored value, or never.
+func (s *series) last() int64 {
+	if len(s.runs) == 0 {
+		return never
+	}
+	return s.tail().last.T
 }
 
-// hasRoom reports whether a sample may be stored between two runs, either of which may be nil.
-func (s *series) hasRoom(before, after *run, me *sender, x *haclaim.Sample, h *hearing) bool {
-	step, p := cmp.Or(s.stepOf(me), usualStep), point{x.Time, x.Value}
-	ownBefore, ownAfter := s.isOwn(before, me, x.Time), s.isOwn(after, me, x.Time)
-	source, until := s.sourceAt(me, x.Time)
-	if x.Time > until {
-		return false
+// search returns the position of the first run that begins after a time.
+func (s *series) search(t int64) int {
+	if t > s.last() {
+		return len(s.runs)
 	}
-	if after != nil && after.marked && after.first.T == after.last.T && ownBefore { // nothing but another server's marker
-		return true
-	}
-	if x.Stale {
-		return ownBefore && (after == nil || after.first.T-x.Time > h.timing.horizon(step))
-	}
-	isItsTurn := source == me.server && until != forever
-	if !ownBefore && !ownAfter && !isItsTurn && !s.isGap(before, after, x.Time, step, h) {
-		return false
-	}
-	if before != nil && !ownBefore && before.collides(before.last, p, step, s.trend.falls(before.last.V, p.V)) {
-		return false
-	}
-	if after == nil || ownAfter {
-		return true
-	}
-	resetsTwice := before != nil && s.trend.falls(before.last.V, p.V) && after.first.V >= before.last.V // the other server has yet to see it
-	return !after.collides(p, after.first, step, resetsTwice || s.trend.falls(p.V, after.first.V))
+	at, _ := slices.BinarySearchFunc(s.runs, t+1, func(r run, t int64) int { return cmp.Compare(r.first.T, t) })
+	return at
 }
 
-// isGap reports whether other servers' runs have left a time free.
-func (s *series) isGap(before, after *run, t, step int64, h *hearing) bool {
+// around returns the last run that begins by a time, and the next one. Either may be nil.
+func (s *series) around(t int64) (before, after *run) {
+	at := s.search(t)
+	return s.runAt(at - 1), s.runAt(at)
+}
+
+// place is a server's sample between two runs, either of which may be nil.
+type place struct {
+	point
+
+	step          int64
+	before, after *run
+	// These mean that a run counts as one of that server.
+	ownBefore, ownAfter bool
+}
+
+func (s *series) placeOf(me *sender, x *haclaim.Sample) place {
+	p := place{point: point{x.Time, x.Value}, step: cmp.Or(s.stepOf(me), usualStep)}
+	p.before, p.after = s.around(x.Time)
+	p.ownBefore, p.ownAfter = s.isOwn(p.before, me, p.point), s.isOwn(p.after, me, p.point)
+	return p
+}
+
+// isInside reports whether the run before has the time.
+func (p *place) isInside() bool { return p.before != nil && p.T <= p.before.last.T }
+
+// isGap reports whether other servers' runs have left the time free.
+func (p *place) isGap(h *hearing) bool {
 	switch {
-	case after == nil: // an import leaves the present to a live server
-		return before == nil || h.now-before.last.T > h.timing.horizon(step)
-	case before == nil, before.marked: // by the other server's clock, the series may not have begun yet
-		return h.imported || after.first.T-t >= overlap.SafeDistance(step)
+	case p.before == nil, p.ownBefore, p.ownAfter:
+		return true
+	case p.after == nil: // an import leaves the present to a live server
+		return h.now-p.before.last.T > h.timing.horizon(p.step)
 	}
-	return after.first.T-before.last.T > h.timing.patience(step)
+	return p.after.first.T-p.before.last.T > h.timing.patience(p.step)
+}
+
+// insert records a value as stored, unless it is too near to another server's.
+func (s *series) insert(me *sender, p *place, h *hearing) haclaim.Fate {
+	if s.collides(me, p) {
+		return haclaim.Drop
+	}
+	begins := p.before == nil || p.before.endsBy(p.T)
+	if p.after == nil {
+		s.advance(me, p, begins)
+	}
+	if !begins && p.before.by == me.server && p.T-p.before.last.T <= h.timing.patience(s.step) {
+		p.before.last = p.point
+		return haclaim.Store
+	}
+	next := run{by: me.server, first: p.point, last: p.point, marker: never}
+	if !begins {
+		next.marker, p.before.marker = p.before.marker, never
+	}
+	s.runs = slices.Insert(s.runs, s.search(p.T), next)
+	return haclaim.Store
+}
+
+// advance notes a value that is stored as the last one.
+func (s *series) advance(me *sender, p *place, begins bool) {
+	s.step = s.stepOf(me)
+	if p.before != nil {
+		s.trend.observe(p.before.last.V, p.V, p.T)
+	}
+	if begins {
+		s.target.begun = max(s.target.begun, p.T)
+	}
 }
 
 // forgetPast forgets the runs that end before a time, if the series has many.

@@ -11,24 +11,19 @@ import (
 // sender is what one server has sent of a series.
 type sender struct {
 	server *server
-	// last is the time of its newest sample, value that of the newest that is no marker, and fell when that last fell.
-	last  int64
+	// first and last are the times of its samples, and marked that of its newest staleness marker.
+	first, last, marked int64
+	// value is its newest one, and fell the time at which that last fell.
 	value float64
 	fell  int64
-	// distance is that of its last two samples. step grows only after two long ones, since one is an outage.
+	// distance is that of its last two values. step grows only after two long ones, since one is an outage.
 	distance, step int64
-	// since is the time on its clock at which another server's sample was last stored.
-	since int64
-	// met is the node's clock at its first sample.
-	met int64
-	// held are its samples whose fate is open, in order of time.
-	held []haclaim.Sample
-	// next is the series that has followed in its last request.
-	next *series
-	// ended means that its newest sample is a staleness marker. gone means that no more samples are awaited.
-	ended, gone bool
-	// preferred is that of its last claim.
-	preferred bool
+	// held and markers are its samples whose fate is open, in order of time.
+	held, markers []haclaim.Sample
+	// heard is the node's clock at its newest sample, and waiting when held was last empty.
+	heard, waiting int64
+	// ended means that its newest sample is a marker. preferred is that of its last claim.
+	ended, preferred bool
 }
 
 // maxSenders limits the servers that a series remembers.
@@ -54,8 +49,7 @@ func (s *series) senderNamed(replica name) *sender {
 	return nil
 }
 
-// addSender adds a server whose first sample has a time.
-func (s *series) addSender(from *server, t, now int64) *sender {
+func (s *series) addSender(from *server, first int64) *sender {
 	if len(s.senders) == maxSenders {
 		oldest := slices.MinFunc(s.senders, func(a, b sender) int { return cmp.Compare(a.last, b.last) })
 		s.senders = slices.DeleteFunc(s.senders, func(other sender) bool { return other.server == oldest.server })
@@ -67,7 +61,7 @@ func (s *series) addSender(from *server, t, now int64) *sender {
 	if s.senders == nil {
 		s.senders = make([]sender, 0, 2)
 	}
-	s.senders = append(s.senders, sender{server: from, last: never, fell: never, since: t, met: now})
+	s.senders = append(s.senders, sender{server: from, first: first, last: never, marked: never, fell: never})
 	return &s.senders[len(s.senders)-1]
 }
 
@@ -83,66 +77,59 @@ func (me *sender) note(x *haclaim.Sample, now int64) bool {
 	if x.Time <= me.last {
 		return false
 	}
-	if x.Time > me.server.newest {
-		me.server.newest, me.server.heard = x.Time, now
+	if x.Stale {
+		me.marked = x.Time
+	} else {
+		me.noteValue(x)
 	}
-	if !x.Stale {
-		if me.last != never {
-			me.noteChange(x)
-		}
-		if me.ended || me.step > 0 && x.Time-me.last > 2*me.step { // it begins anew
-			me.since, me.met = x.Time, now
-		}
-		me.value, me.gone = x.Value, false
-	}
-	me.last, me.ended = x.Time, x.Stale
+	me.last, me.ended, me.heard = x.Time, x.Stale, now
 	return true
 }
 
-func (me *sender) noteChange(x *haclaim.Sample) {
-	if x.Value < me.value {
+func (me *sender) noteValue(x *haclaim.Sample) {
+	if x.Value < me.value && me.last != never {
 		me.fell = x.Time
 	}
-	if !me.ended {
+	if !me.ended && me.last != never {
 		distance := x.Time - me.last
 		me.distance, me.step = distance, min(distance, cmp.Or(me.distance, distance))
 	}
+	me.value = x.Value
 }
 
-// hasWaited reports whether another server's sample of a time is overdue, both by the sender's clock and by the node's.
-func (me *sender) hasWaited(t, clock, step int64, h *hearing) bool {
-	return clock-t > h.timing.patience(step) && h.now-me.met >= h.timing.delay()
-}
+// clock estimates the time of the samples that the server would send at a time of the node's clock.
+func (me *sender) clock(now int64) int64 { return me.last + now - me.heard }
 
-// hold keeps a copy of a sample, unless it has one.
-func (me *sender) hold(x *haclaim.Sample) {
-	at, found := slices.BinarySearchFunc(me.held, x.Time, compareTime)
-	if !found {
-		me.held = slices.Insert(me.held, at, *x)
-		me.held[at].Histogram = bytes.Clone(x.Histogram)
+// hold keeps a copy of a sample, unless it has one, and returns its fate for the request.
+func (me *sender) hold(x *haclaim.Sample, h *hearing) haclaim.Fate {
+	list := &me.held
+	switch {
+	case x.Stale:
+		list = &me.markers
+	case len(me.held) == 0:
+		me.waiting = h.now
 	}
+	at, found := slices.BinarySearchFunc(*list, x.Time, func(x haclaim.Sample, t int64) int { return cmp.Compare(x.Time, t) })
+	switch {
+	case found:
+		return haclaim.Drop
+	case h.noMemory && len(*list) >= max(cap(*list), 1): // a failover needs one
+		return haclaim.Defer
+	}
+	*list = slices.Insert(*list, at, *x)
+	(*list)[at].Histogram = bytes.Clone(x.Histogram)
+	return haclaim.Drop
 }
 
-// dropUntil drops the held samples up to a time. A last marker stays, since it says that the server has ended the series.
-func (me *sender) dropUntil(t int64) {
-	n := 0
-	for n < len(me.held) && me.held[n].Time <= t {
-		n++
-	}
-	if n > 0 && n == len(me.held) && me.ended {
-		n--
-	}
-	me.drop(n)
-}
-
-// drop drops the first n held samples. The memory of a long list is freed with its last one.
-func (me *sender) drop(n int) {
+// drop drops a held value near the start. The memory of a long list is freed with its last ones.
+func (me *sender) drop(at int) {
 	const short = 8
 	if cap(me.held) <= short {
-		me.held = slices.Delete(me.held, 0, n)
+		me.held = slices.Delete(me.held, at, at+1)
 		return
 	}
-	if me.held = me.held[n:]; len(me.held) <= short/2 {
+	copy(me.held[1:], me.held[:at])
+	if me.held = me.held[1:]; len(me.held) <= short/2 {
 		me.held = slices.Clone(me.held)
 	}
 }

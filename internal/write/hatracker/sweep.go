@@ -3,7 +3,6 @@ package hatracker
 import (
 	"context"
 	"hash/maphash"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate"
@@ -12,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
-// A held sample is usually stored by its server's next request. A series that has ended has none, so the judge stores these itself.
+// The judge itself stores the held samples that it releases: before it answers, or in a sweep if only time has passed.
 
 const (
 	sweepEvery      = time.Second
@@ -35,60 +34,59 @@ func (r releases) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 	return append(dst, r[i].labels...), nil
 }
 
-// sweep returns the held samples that are due: in all targets, or in those that have changed.
-func (a *account) sweep(now int64, all bool) (due releases) {
+// sweep returns the held samples that are due.
+func (a *account) sweep(now int64) releases {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !all && !a.touched {
-		return nil
+	h, waiting := &hearing{account: a, timing: a.timing, now: now, sweeps: true, released: a.unwritten}, a.waiting
+	a.waiting, a.unwritten = make(map[*series]struct{}), nil
+	for s := range waiting {
+		h.settle(s)
 	}
-	h := &hearing{account: a, timing: a.timing, now: now, mayChange: true}
-	due, a.unwritten, a.touched = a.unwritten, nil, false
-	for t, touched := range a.waiting {
-		if !all && !touched {
-			continue
-		}
-		delete(a.waiting, t)
-		for _, s := range t.series {
-			if s.labels != nil {
-				a.update(s, func() { due = a.sweepSeries(due, s, h) })
-			}
-		}
-	}
-	return due
+	h.conclude()
+	return h.released
 }
 
-func (a *account) sweepSeries(due releases, s *series, h *hearing) releases {
-	h.released = nil
-	for i := range s.senders {
-		s.settle(&s.senders[i], s.senders[i].server.clock(h.now), h)
+// storeReleased stores the samples that an account has released. The next sweep repeats what fails.
+func (t *Tracker) storeReleased(ctx context.Context, a *account, released releases) error {
+	unwritten, err := t.store(ctx, a.tenant, released)
+	if err != nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.unwritten = append(a.unwritten, unwritten...)
 	}
-	s.unpark(h)
-	if len(h.released) > 0 {
-		due = append(due, release{s.labels, h.released})
-	}
-	labels := s.labels
-	s.labels = nil
-	a.keepLabels(s, labels)
-	return due
+	return err
 }
 
-// storeDue stores the held samples of an account that are due. The next sweep repeats a write that fails.
-func (t *Tracker) storeDue(ctx context.Context, a *account, all bool) {
+// store stores held samples, which their requests have counted. After an error, it returns those that it has not stored.
+func (t *Tracker) store(ctx context.Context, tenant quorate.TenantID, all releases) (releases, error) {
 	const seriesPerWrite = 2000
-	for due := range slices.Chunk(a.sweep(t.now().UnixMilli(), all), seriesPerWrite) {
-		out := wire.WriteRequest{Labels: due, Tally: new(ledger.Tally)}
-		for _, r := range due {
-			haclaim.AddSeries(&out, wire.SeriesKey{Hi: maphash.Bytes(t.seeds[0], r.labels), Lo: maphash.Bytes(t.seeds[1], r.labels)}, r.samples)
+	for len(all) > 0 {
+		part := all[:min(len(all), seriesPerWrite)]
+		out := wire.WriteRequest{Labels: part, Tally: new(ledger.Tally)}
+		for _, r := range part {
+			r.addTo(&out, wire.SeriesKey{Hi: maphash.Bytes(t.seeds[0], r.labels), Lo: maphash.Bytes(t.seeds[1], r.labels)})
 		}
-		result, err := t.append(ctx, a.tenant, &out)
+		result, err := t.append(ctx, tenant, &out)
 		t.metrics.rescued.Add(float64(result.Floats + result.Histograms))
 		if err != nil && quorate.KindOf(err) != quorate.Invalid {
-			a.mu.Lock()
-			a.unwritten = append(a.unwritten, due...)
-			a.mu.Unlock()
+			return all, err
 		}
+		all = all[len(part):]
 	}
+	return nil, nil
+}
+
+func (r *release) addTo(out *wire.WriteRequest, key wire.SeriesKey) {
+	for _, x := range r.samples {
+		if x.Histogram != nil {
+			out.Histograms = append(out.Histograms, wire.RequestHistogram{Timestamp: x.Time, StartTimestamp: x.Start, Encoded: x.Histogram})
+			continue
+		}
+		out.Timestamps, out.Values = append(out.Timestamps, x.Time), append(out.Values, x.Value)
+		out.StartTimestamps = append(out.StartTimestamps, x.Start)
+	}
+	out.Series = append(out.Series, wire.RequestSeries{Key: key, FloatEnd: uint32(len(out.Timestamps)), HistogramEnd: uint32(len(out.Histograms))})
 }
 
 // Sweep stores the held samples that are due, and discards the accounts that another node judges now.
@@ -97,7 +95,7 @@ func (t *Tracker) Sweep(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 		judges, known := t.stillJudges(ctx, a)
 		if judges {
-			t.storeDue(ctx, a, true)
+			_ = t.storeReleased(ctx, a, a.sweep(t.now().UnixMilli()))
 		}
 		cancel()
 		t.table.leave(a, known && !judges)

@@ -26,33 +26,19 @@ type question struct {
 // claim has one server's samples of a series, in the order of their times.
 type claim struct {
 	hash uint64
-	// labels are canonical. Without them, the samples stay undecided if the storage must be read.
+	// labels are canonical. Without them, the samples stay undecided if the judge lacks the series or must read the storage.
 	labels  []byte
 	replica name
 	// preferred means that the server is the elected one.
 	preferred bool
 	samples   []haclaim.Sample
 
-	// The answer has the fates of the samples, and these. standby and rescued are as in haclaim.Series.
+	// The answer has the fates of the samples, and these. standby is as in haclaim.Series.
 	standby bool
+	// rescued are held samples that the asker is to store. Only a judge from before haclaim.TargetFormat has any.
 	rescued []haclaim.Sample
 	// silence is set if samples of a server are stored that is not preferred. The elected one is replaced if it is silent for so long.
 	silence int64
-}
-
-// hearing is the work of an account on a question, or on its held samples.
-type hearing struct {
-	account *account
-	timing  timing
-	// now is the node's clock.
-	now                int64
-	imported, noMemory bool
-	// A target changes its server only when all samples of a question are known. overdue means that one is to.
-	mayChange, overdue bool
-	// previous is the sender of the claim before.
-	previous *sender
-	// released are the held samples of the current series that are to be stored.
-	released []haclaim.Sample
 }
 
 // table has the series that this node judges. It is safe for concurrent use.

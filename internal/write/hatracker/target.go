@@ -1,7 +1,6 @@
 package hatracker
 
 import (
-	"cmp"
 	"slices"
 	"unique"
 
@@ -14,14 +13,9 @@ type name = unique.Handle[string]
 // server is one server of a pair.
 type server struct {
 	name name
-	// newest is the time of its newest sample, which arrived when the node's clock showed heard.
-	newest, heard int64
 	// twins have sent a series that it has sent too. That proves that they are of one pair.
 	twins []*server
 }
-
-// clock estimates what the server's clock shows when that of the node shows now.
-func (s *server) clock(now int64) int64 { return s.newest + now - s.heard }
 
 // target has the series that change their server together.
 type target struct {
@@ -30,120 +24,132 @@ type target struct {
 	scraped   bool
 	// turns are in order of time. The server of the last one is the owner.
 	turns []turn
-	// read has the times for which its series have all stored samples.
-	read []span
-	// last is the time of the owner's newest successful scrape, failed that of another one, and reported that of any.
-	last, failed, reported int64
-	// step is that of the newest series of these.
+	// judged is the time up to which samples may be stored that the turns do not describe.
+	judged int64
+	// step is that of its last series with one.
 	step int64
-	// heard is the node's clock at the last sample, and woke at the first one after a silence of all servers.
-	heard, woke int64
-	// begun is the time of the newest sample that has begun a series.
+	// read has the times for which its series have all stored samples. loaded is the node's clock when the first were read.
+	read   []span
+	loaded int64
+
+	// newest is the time of the owner's newest value, succeeded that of its newest successful scrape, and failed that of another.
+	newest, succeeded, failed int64
+	// offered is the time of the newest value of another server. since is what that was when the owner last succeeded.
+	offered, since int64
+	// begun is the time of the newest stored sample that has begun a series.
 	begun int64
-	// tried is the last hearing that has postponed a change, and postponed the node's clock at the first.
-	tried     *hearing
-	postponed int64
-	// stranger stands for the server of the samples that were read from the storage.
-	stranger server
+	// successor is the server of the last failover. Its counters up to the time early are left out.
+	successor *server
+	early     int64
+	// tried is the time of the newest value for which a failover was tried.
+	tried int64
+
+	// These are times of the node's clock: of the last value of any server, of the first after a silence of all,
+	// of the owner's last progress, and of the first failover since then that was put off.
+	heard, woke, progressed, postponed int64
+
 	// series are all that the table has of the target, and ups those of the metric up.
 	series, ups []*series
 	// forgotten counts those that have left the table since. They are empty.
 	forgotten int
 }
 
-// turn is the time in which the series of a target are stored from one server, if that sends them.
+func newTarget(origin haclaim.Origin) *target {
+	return &target{
+		key: origin.Target, pair: origin.Pair, scraped: origin.Scraped,
+		newest: never, succeeded: never, failed: never, offered: never, since: never, begun: never, tried: never, heard: forever, woke: never, postponed: forever,
+	}
+}
+
+// turn is the time in which a target is stored from one server.
 type turn struct {
+	// server is nil for a gap in the owner's scrapes. The first server with a value in it gets the turn.
 	server *server
-	// from is its first sample time, and until the last one of the turn before. Between them, nothing is stored.
-	from, until int64
-	// began is a time of the node's clock. first means that the turn began with the first sample that this judge stored.
-	began int64
-	first bool
+	// after is the last time of the turn before.
+	after int64
+	// awaits is the time of the node's clock until which the last values of a gap wait for those after it.
+	awaits int64
 }
 
 // maxTurns limits the turns that a target remembers for late samples.
 const maxTurns = 32
 
-func (t *target) owner() *server {
-	if len(t.turns) == 0 {
-		return nil
-	}
-	return t.turns[len(t.turns)-1].server
+func (t *target) current() *turn { return &t.turns[len(t.turns)-1] }
+
+func (t *target) owner() *server { return t.current().server }
+
+// begin begins a turn.
+func (t *target) begin(next turn, now int64) {
+	t.turns = slices.DeleteFunc(t.turns, func(old turn) bool { return old.after >= next.after }) // they have only failed scrapes
+	t.addTurn(next)
+	t.newest, t.succeeded, t.offered, t.since = next.after, next.after, never, never
+	t.progressed, t.postponed = now, forever
 }
 
-// hear records a sample, whatever its fate.
-func (t *target) hear(s *series, me *sender, x *haclaim.Sample, h *hearing) {
-	if t.heard != 0 && h.now-t.heard > h.timing.patience(s.stepOf(me)) {
+func (t *target) addTurn(next turn) {
+	if len(t.turns) == maxTurns {
+		t.turns = slices.Delete(t.turns, 0, 1)
+		t.judged = t.turns[0].after
+	}
+	t.turns = append(t.turns, next)
+}
+
+// hear records a server's newest value of a series, whatever its fate.
+func (t *target) hear(s *series, me *sender, h *hearing) {
+	t.step = s.stepOf(me)
+	patience := h.timing.patience(t.step)
+	if h.now-t.heard > patience {
 		t.woke = h.now
 	}
 	t.heard = h.now
-	if s.up && x.Value > 0 && me.server == t.owner() { // by its clock, the turn before may still have reports of that time
-		t.last = max(t.last, x.Time)
-	}
-}
-
-// fails reports whether the owner's last scrape has failed.
-func (t *target) fails() bool { return t.failed > t.last }
-
-// serverAfter returns the server of the first turn that begins after a time. There must be one.
-func (t *target) serverAfter(at int64) *server {
-	return t.turns[slices.IndexFunc(t.turns, func(next turn) bool { return next.from > at })].server
-}
-
-// begin begins a turn.
-func (t *target) begin(next turn) {
-	for _, s := range t.series {
-		s.lead = 0
-	}
-	if n := len(t.turns); n > 0 {
-		next.until = max(next.until, t.turns[n-1].from-1)
-		next.from = max(next.from, next.until+1)
-	}
-	t.turns = append(t.turns[max(len(t.turns)+1-maxTurns, 0):], next)
-}
-
-// note records a sample that is stored as the last one of a series.
-func (t *target) note(s *series, by *server, x *haclaim.Sample, now int64) {
-	if len(t.turns) == 0 {
-		first := turn{server: by, from: never, until: never, began: now, first: true}
-		if tail := s.tail(); s.resumed && tail.step != 0 && s.hasChangedServer() {
-			first.from, first.until = tail.first.T, tail.first.T-tail.step/2
-		}
-		t.begin(first)
-	}
-	if t.owner() != by {
+	if me.server == t.owner() {
+		t.progress(s, point{me.last, me.value}, h)
 		return
 	}
-	t.reported, t.step = max(t.reported, x.Time), cmp.Or(s.step, t.step)
-	switch {
-	case s.up && (x.Stale || x.Value == 0):
-		t.failed = max(t.failed, x.Time)
-	case s.up, len(t.ups) == 0 && !x.Stale: // rules go on writing other series of a target that is down
-		t.last = max(t.last, x.Time)
+	if me.last-t.offered > patience { // the other server begins anew, and its clock may be ahead
+		t.since = me.last
+	}
+	t.offered = max(t.offered, me.last)
+}
+
+// progress records a value of the owner.
+func (t *target) progress(s *series, x point, h *hearing) {
+	if owner := t.owner(); t.newest != never && t.step != 0 && x.T-t.newest > h.timing.patience(t.step) {
+		t.addTurn(turn{after: t.newest, awaits: h.now + int64(h.timing)})
+		t.addTurn(turn{server: owner, after: x.T - t.step/2 - 1})
+		for _, s := range t.series {
+			if len(s.senders) > 1 { // another server may hold values of the gap
+				h.wait(s)
+			}
+		}
+	}
+	if x.T > t.newest {
+		t.newest, t.progressed = x.T, h.now
+	}
+	if s.up && x.V == 0 {
+		t.failed = max(t.failed, x.T)
+	}
+	if x.T > t.succeeded && s.showsSuccess(x.V) {
+		t.succeeded, t.since, t.postponed = x.T, t.offered, forever
 	}
 }
 
 // mayBeCopy reports whether the owner is likely to send what another server has scraped. Without
 // labels that name a pair, they may be of two pairs.
 func (t *target) mayBeCopy(of *server) bool {
-	return t.scraped && (t.pair != 0 || slices.Contains(t.owner().twins, of))
+	return t.scraped && (t.pair != 0 || t.owner() == stranger || slices.Contains(t.owner().twins, of))
 }
 
-// isRelabelled reports whether the owner scrapes the target under labels that a server does not have, as in the
-// rollout of a configuration. The server's series are then copies, although their labels differ. last is the
-// time of the owner's newest scrape.
-func (t *target) isRelabelled(owner, other *server, clock int64, timing timing) (last int64, _ bool) {
-	if !slices.Contains(owner.twins, other) {
-		return never, false
-	}
-	for _, up := range t.ups {
-		tail := up.tail()
-		if tail == nil || tail.by != owner || tail.marked || clock-tail.last.T > timing.horizon(up.step) {
-			continue
+// isRelabelled reports whether the target is stored, at a time, under labels that a server does not have. In
+// the rollout of a configuration, that server's series are copies, although their labels differ.
+func (t *target) isRelabelled(other *sender, at int64, h *hearing) bool {
+	return slices.ContainsFunc(t.ups, func(up *series) bool {
+		horizon := h.timing.horizon(up.step)
+		stored, _ := up.around(at)
+		if stored == nil || stored.endsBy(at) || at-stored.last.T > horizon || !slices.Contains(stored.by.twins, other.server) {
+			return false
 		}
-		if theirs := up.senderOf(other); theirs == nil || theirs.ended || clock-theirs.last > timing.patience(up.step) {
-			return tail.last.T, true
-		}
-	}
-	return never, false
+		theirs := up.senderOf(other.server)
+		return theirs == nil || theirs.ended || at < theirs.first || theirs.last < at && other.clock(h.now)-theirs.last > horizon
+	})
 }

@@ -30,13 +30,8 @@ func (t timing) patience(step int64) int64 { return max(int64(t), cmp.Or(step, u
 // horizon is patience for times that are read from the clocks of two servers.
 func (t timing) horizon(step int64) int64 { return t.patience(step) + overlap.ClockSkew }
 
-// reach is how far the storage is read around a sample, and how long a series is remembered without one.
+// reach is how far the storage is read around a sample.
 func (t timing) reach(step int64) int64 { return min(4*t.patience(max(step, usualStep)), longestStep) }
 
-// inRhythm reports whether a sample at a distance from another is a scrape of the same server.
-// Prometheus scrapes a target at a fixed offset, which differs between servers.
-func inRhythm(distance, step int64) bool {
-	const jitter = 20
-	off := max(distance, -distance) % step
-	return min(off, step-off) <= min(jitter, step/4)
-}
+// memory is how long the next sample of a series is awaited. After its first one, it may be of a slow job.
+func (t timing) memory(step int64) int64 { return t.reach(cmp.Or(step, longestStep)) }

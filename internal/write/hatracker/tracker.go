@@ -104,30 +104,36 @@ func (t *Tracker) Format() quorate.Format { return t.meta.Map().Format() }
 
 // Decide implements haclaim.Judge.
 func (t *Tracker) Decide(ctx context.Context, r *haclaim.Request) error {
+	runs := serversOf(r)
 	if !r.Import {
-		t.electFirst(ctx, r)
+		t.electFirst(ctx, r, runs)
 	}
 	q := questionOf(r)
 	var giveBack func()
 	q.claims, giveBack = borrowClaims(len(r.Series))
 	defer giveBack()
-	if err := t.fillClaims(r, q.claims); err != nil {
-		return err
-	}
+	t.fillClaims(r.Tenant, runs, q.claims)
 	if err := t.askAll(ctx, r, q); err != nil {
 		t.metrics.deferred.Inc()
 		return quorate.Errorf(quorate.Unavailable, "HA deduplication cannot compare the servers' samples: %w", err)
 	}
+	var rescued releases
 	for i := range r.Series {
-		r.Series[i].Standby, r.Series[i].Rescued = q.claims[i].standby, q.claims[i].rescued
-		if n := len(q.claims[i].rescued); n > 0 {
-			t.metrics.rescued.Add(float64(n))
+		c := &q.claims[i]
+		if r.Series[i].Standby = c.standby; len(c.rescued) == 0 {
+			continue
 		}
+		labels, err := r.LabelsOf(r.Series[i].Position)
+		if err != nil {
+			return err
+		}
+		rescued = append(rescued, release{labels, c.rescued})
 	}
 	if !r.Import {
-		t.electSuccessors(ctx, r, q)
+		t.electSuccessors(ctx, r, runs, q.claims)
 	}
-	return nil
+	_, err := t.store(ctx, r.Tenant, rescued)
+	return err
 }
 
 // Stored implements haclaim.Judge. The judges forget the rejected series, at the latest when those expire.
@@ -155,11 +161,11 @@ func questionOf(r *haclaim.Request) *question {
 	return q
 }
 
-// fillClaims fills in a claim for each series of a request, which shares its samples. Only one with a marker gets labels.
-func (t *Tracker) fillClaims(r *haclaim.Request, claims []claim) (err error) {
+// fillClaims fills in a claim for each series of a request, which shares its samples.
+func (t *Tracker) fillClaims(tenant quorate.TenantID, runs [][]haclaim.Series, claims []claim) {
 	m, winners := t.meta.Map(), make(map[string]bool)
-	for s := range serversOf(r) {
-		if electedOf(m, r.Tenant, s[0].Cluster) == s[0].Replica {
+	for _, s := range runs {
+		if electedOf(m, tenant, s[0].Cluster) == s[0].Replica {
 			winners[s[0].Replica] = true
 		}
 	}
@@ -168,22 +174,16 @@ func (t *Tracker) fillClaims(r *haclaim.Request, claims []claim) (err error) {
 		bound = max(bound, p.FutureBound)
 	}
 	newest := t.now().Add(bound).UnixMilli()
-	for run := range serversOf(r) {
-		elected, replica := electedOf(m, r.Tenant, run[0].Cluster), run[0].Replica
+	for _, run := range runs {
+		elected, replica := electedOf(m, tenant, run[0].Cluster), run[0].Replica
 		// Series with a cluster label of their own have no election.
 		c := claim{replica: unique.Make(replica), preferred: elected == replica || elected == "" && winners[replica]}
 		for i := range run {
-			c.hash, c.samples, c.labels = run[i].Hash, passInvalidTimes(run[i].Samples, newest), nil
-			if n := len(c.samples); n > 0 && c.samples[n-1].Stale {
-				if c.labels, err = r.LabelsOf(run[i].Position); err != nil {
-					return err
-				}
-			}
+			c.hash, c.samples = run[i].Hash, passInvalidTimes(run[i].Samples, newest)
 			claims[i] = c
 		}
 		claims = claims[len(run):]
 	}
-	return nil
 }
 
 // passInvalidTimes passes on the samples that the storage rejects for their time, so that they own nothing. It returns the others.
@@ -197,7 +197,7 @@ func passInvalidTimes(samples []haclaim.Sample, newest int64) []haclaim.Sample {
 	return samples
 }
 
-// askAll has a request's question answered. Only the series that must be read from the storage need labels, which
+// askAll has a request's question answered. Only the series that are new to their judge need labels, which
 // would be most of the work and nine tenths of a message. So it asks about those a second time.
 func (t *Tracker) askAll(ctx context.Context, r *haclaim.Request, all *question) (err error) {
 	if err := t.ask(ctx, all); err != nil {

@@ -118,6 +118,21 @@ func TestTheOwnersMarkerForAnUnknownSeriesKeepsOutNoOtherServer(t *testing.T) {
 	require.Regexp(t, `b{10}$`, s.servers("m@host"))
 }
 
+func TestALoneServersSamplesAreStoredInAnyOrder(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		s := newSite(t)
+		s.send("a", "m", 2*step, stale)
+		for _, n := range []int64{0, 1, 3, 4, 5, 7, 8} {
+			s.send("a", "m", n*step, 1)
+		}
+		if restarts {
+			s.restart()
+		}
+		s.send("a", "m", 6*step, stale)
+		require.Equal(t, "aaAaaaAaa", s.servers("m"))
+	}
+}
+
 // A relay has several requests on their way, and repeats those that a restart has failed.
 func TestARestartDropsNoLateSamplesOfASingleServer(t *testing.T) {
 	for name, times := range map[string][]int64{
@@ -189,15 +204,17 @@ func TestScrapesThatShareATargetLeaveNoLongerGaps(t *testing.T) {
 	}
 }
 
-func TestTheRetryOfAFailoverRescuesTheSamplesAgain(t *testing.T) {
+func TestAFailoverWhoseWriteFailsLosesNothing(t *testing.T) {
 	s := newSite(t)
 	s.scrapes("ab", 0, 4*step, step)
 	s.scrapes("b", 4*step, 5*step, step)
-	s.now = 5*step + step/3
-	require.Len(t, s.decide(requestOf("b", "m", s.now)).Series[0].Rescued, 1)
-	s.scrapes("b", 5*step, 6*step, step)
+	s.now, s.unwritable = 5*step+step/3, errors.ErrUnsupported
+	require.Equal(t, quorate.Unavailable, quorate.KindOf(s.Decide(t.Context(), requestOf("b", "m", s.now))))
+	s.Sweep(t.Context())
+	s.unwritable = nil
+	require.Equal(t, haclaim.Store, s.scrape("b", "m", s.now))
+	s.Sweep(t.Context())
 	require.Equal(t, "aaaabb", s.servers("m"))
-	require.Empty(t, s.decide(requestOf("b", "m", s.now+step)).Series[0].Rescued)
 }
 
 func TestProtocol28ASeriesEndsWithItsLastServer(t *testing.T) {
@@ -289,6 +306,21 @@ func TestProtocol28ATargetIsStoredOnceWhileItsLabelsChange(t *testing.T) {
 		require.Equal(t, strings.Repeat("a", changed)+"A", s.servers("m@host"), first)
 		require.Equal(t, strings.Repeat("a", 30-changed), s.servers("m@host,team,shop"), first)
 	}
+}
+
+// A server that restarts with other labels sends no markers for the old ones.
+func TestAStandbyThatRestartsWithOtherLabelsIsStoredOnce(t *testing.T) {
+	s := newSite(t)
+	for i, at := range every(step, 0, 30*step) {
+		for _, metric := range []string{"m@host", "up@host"} {
+			s.send("a", metric, at, 1)
+		}
+		for _, metric := range []string{"m@host", "up@host"} {
+			s.send("b", metric+map[bool]string{true: ",team,shop"}[i >= 5], at+step/3, 1)
+		}
+	}
+	require.Equal(t, strings.Repeat("a", 30), s.servers("m@host"))
+	require.Empty(t, s.servers("m@host,team,shop"))
 }
 
 // Two pairs differ only in a label that Quorate does not know. Each loses another server.

@@ -1,0 +1,119 @@
+package hatracker
+
+import (
+	"cmp"
+
+	"github.com/quorate/quorate/internal/write/overlap"
+)
+
+// A failover takes two steps, because the rest of a question may show that the owner is there: a
+// series finds the owner overdue, and at the end of the hearing its target begins a turn.
+
+// contender is a server whose held samples of a series show that the owner of their target is overdue.
+type contender struct {
+	series *series
+	server *server
+}
+
+// contend asks for a failover if a server's held samples show that the owner is overdue. A target
+// tries that once for each scrape and in each sweep, since it looks at all its series.
+func (s *series) contend(me *sender, h *hearing) {
+	t := s.target
+	if _, overdue := s.overdue(me, h); !overdue || me.last <= t.tried && !h.sweeps {
+		return
+	}
+	t.tried = me.last
+	h.wait(s)
+	if h.contenders == nil {
+		h.contenders = make(map[*target]contender)
+	}
+	h.contenders[t] = contender{s, me.server}
+}
+
+// overdue reports whether a server is to take the target over, and after which time.
+func (s *series) overdue(me *sender, h *hearing) (after int64, _ bool) {
+	t, step := s.target, s.stepOf(me)
+	if len(me.held) == 0 || me.server == t.owner() {
+		return never, false
+	}
+	clock, horizon := me.held[len(me.held)-1].Time, h.timing.horizon(step)
+	theirs := s.progressOf(t.owner(), me, h)
+	isAwaited := theirs != nil && !theirs.ended
+	switch {
+	case h.noMemory: // the server repeats a deferred sample, and sends no later ones
+		clock = max(clock, h.now)
+	case t.owner() == stranger, me.ended && isAwaited: // no later samples may come
+		clock = me.clock(h.now)
+		h.wait(s)
+	}
+	if !s.showsSuccess(me.value) {
+		return t.newest, clock-t.newest > horizon
+	}
+	if clock-t.succeeded > horizon || clock-max(t.succeeded, t.since) > h.timing.patience(step) {
+		return t.succeeded, true
+	}
+	if !isAwaited || me.step == 0 {
+		return never, false
+	}
+	return t.succeeded, min(clock, t.succeeded)-max(theirs.last, t.current().after) > horizon // the owner goes on without the series
+}
+
+// failOver begins the turn of a contender, unless it must wait for the owner's backlog or for more of its own samples.
+func (t *target) failOver(c contender, h *hearing) {
+	me := c.series.senderOf(c.server)
+	if me == nil || h.now-t.woke < int64(h.timing) { // after an outage, the first backlog to arrive says nothing of the other
+		return
+	}
+	after, overdue := c.series.overdue(me, h)
+	if !overdue {
+		return
+	}
+	early, known := t.earlyUntil(c.server, after, h.timing)
+	t.postponed = min(t.postponed, h.now)
+	if !known && h.now-t.postponed < h.timing.delay() {
+		return
+	}
+	t.begin(turn{server: c.server, after: after}, h.now)
+	t.successor, t.early = c.server, early
+	for _, s := range t.series {
+		me := s.senderOf(c.server)
+		if me == nil || len(me.held) == 0 {
+			continue
+		}
+		for _, x := range me.held {
+			t.progress(s, point{x.Time, x.Value}, h)
+		}
+		h.settle(s)
+	}
+}
+
+// earlyUntil returns the time up to which a server's counters must not be stored after a turn, so that all begin with the same scrape.
+// known is false if samples that are still to come may change that.
+//
+// Each counter begins where it does not fall. Those that lack the owner's last scrapes cannot tell that, so they go by the others:
+// the counters of a scrape are read together. One that has risen since the last scrape proves that the server's came later.
+func (t *target) earlyUntil(of *server, after int64, timing timing) (until int64, known bool) {
+	fell, rose, partial, known := never, forever, never, true
+	for _, s := range t.series {
+		tail := s.tail()
+		if !s.trend.isNamedCounter() || tail == nil || tail.by == of || tail.isAnonymous() || after-tail.last.T > timing.reach(s.step) {
+			continue
+		}
+		me, step := s.senderOf(of), cmp.Or(s.step, usualStep)
+		if me == nil || len(me.held) == 0 {
+			known = known && tail.isEnded()
+			continue
+		}
+		due := tail.dueBy(after, step)
+		safe := due + overlap.SafeDistance(step)
+		lastFall, firstRise := s.compareHeld(me, step)
+		fell, known = max(fell, min(lastFall, safe)), known && lastFall != forever
+		if due-tail.last.T < step/2 {
+			rose = min(rose, firstRise)
+		}
+		if first := me.held[0].Time; first == me.first && first-due > step+step/20 { // the judge before may have held a part of a scrape
+			partial = max(partial, min(first-step/2, safe))
+		}
+	}
+	return max(min(fell, rose-1), partial), known
+}

@@ -1,0 +1,128 @@
+package hatracker
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/write/haclaim"
+	"github.com/quorate/quorate/internal/write/overlap"
+)
+
+// The storage does not record the server of a sample. Its times show that: Prometheus scrapes a target at a fixed offset, which differs between servers.
+
+// stranger stands for the servers of samples that were read from the storage.
+var stranger = new(server)
+
+// resume gives a target with stored samples to the stranger.
+func (t *target) resume(h *hearing) {
+	var rhythm *run
+	for _, s := range t.series {
+		tail := s.tail()
+		if tail == nil {
+			continue
+		}
+		if len(t.turns) == 0 {
+			t.begin(turn{server: stranger, after: never}, h.now)
+		}
+		t.progress(s, tail.last, h)
+		if tail.step != 0 && (rhythm == nil || tail.last.T > rhythm.last.T) {
+			rhythm = tail
+		}
+	}
+	for _, s := range t.series {
+		if tail := s.tail(); tail != nil && tail.step == 0 && rhythm != nil && rhythm.hasRhythm(tail.last.T) { // too young to show it
+			tail.step = rhythm.step
+		}
+	}
+	t.judged, t.loaded = t.newest, h.now
+}
+
+// recognize gives the last run of a series to the server of a sample that continues it.
+// If the run has the times of the target's scrapes, that server is the owner.
+func (s *series) recognize(me *sender, x *haclaim.Sample) {
+	t, tail := s.target, s.tail()
+	if tail == nil || tail.by != stranger || !s.isOwn(tail, me, point{x.Time, x.Value}) {
+		return
+	}
+	if t.turns[0].server == stranger && t.isScrapedAt(tail.last.T) {
+		t.turns[0].server = me.server
+	}
+	tail.by = me.server
+}
+
+// isScrapedAt reports whether the last stored samples of the metric up allow a scrape at a time.
+func (t *target) isScrapedAt(at int64) bool {
+	return len(t.ups) == 0 || slices.ContainsFunc(t.ups, func(up *series) bool {
+		tail := up.tail()
+		return tail == nil || tail.step == 0 || tail.hasRhythm(at)
+	})
+}
+
+// isOwn reports whether a run, which may be nil, counts as that of a server with a sample at a point.
+// Irregular times count as those of the only server that sends the series, if that is the owner or the elected one.
+func (s *series) isOwn(r *run, me *sender, x point) bool {
+	switch {
+	case r == nil:
+		return false
+	case r.by != stranger:
+		return r.by == me.server
+	case s.dipsBeside(r, x):
+		return false
+	case r.step != 0: // two servers may have nearly the same times
+		return r.hasRhythm(x.T) && max(x.T-r.last.T, r.first.T-x.T) > r.step/2
+	case len(s.senders) != 1, len(s.target.turns) == 0:
+		return false
+	}
+	first := s.target.turns[0].server
+	return first == me.server || first == stranger && me.preferred
+}
+
+// dipsBeside reports whether a counter would fall slightly between a run and a value near it. No server's own data do that.
+func (s *series) dipsBeside(r *run, x point) bool {
+	earlier, later := r.last, x
+	if x.T < r.first.T {
+		earlier, later = x, r.first
+	}
+	isNear := earlier.T < later.T && later.T-earlier.T < overlap.SafeDistance(s.step)
+	return isNear && s.trend.isNamedCounter() && overlap.FallsSlightly(earlier.V, later.V)
+}
+
+// isAnonymous reports whether nothing shows whose the run is.
+func (r *run) isAnonymous() bool { return r.by == stranger && r.step == 0 }
+
+// hasRhythm reports whether a time fits the run, which has a step.
+func (r *run) hasRhythm(t int64) bool {
+	return inRhythm(t-r.first.T, r.step) || inRhythm(t-r.last.T, r.step)
+}
+
+// inRhythm reports whether a sample at a distance from another is a scrape of the same server.
+func inRhythm(distance, step int64) bool {
+	const jitter = 20
+	off := max(distance, -distance) % step
+	return min(off, step-off) <= min(jitter, step/4)
+}
+
+// continuesWith reports whether the next stored sample belongs to a stranger's run.
+func (r *run) continuesWith(t, patience int64) bool {
+	if r.step == 0 {
+		return t-r.last.T <= patience
+	}
+	return 2*(t-r.last.T) < 3*r.step && inRhythm(t-r.last.T, r.step)
+}
+
+// stepOf returns the median distance of samples, or 0 without two. rhythm is the same if most keep to it, and else 0.
+func stepOf(stored []overlap.Sample) (step, rhythm int64) {
+	if len(stored) < 2 {
+		return 0, 0
+	}
+	distances := make([]int64, len(stored)-1)
+	for i := range distances {
+		distances[i] = stored[i+1].T - stored[i].T
+	}
+	slices.Sort(distances)
+	step = distances[(len(distances)-1)/2]
+	kept := len(slices.DeleteFunc(distances, func(distance int64) bool { return !inRhythm(distance, step) }))
+	if kept > 1 && 2*kept >= len(stored) {
+		return step, step
+	}
+	return step, 0
+}
