@@ -116,7 +116,7 @@ func (a *account) add(hash uint64, canonical []byte, clusterLabel string) *serie
 	s.runs = s.oneRun[:0]
 	s.trend = trend{fell: never, named: overlap.IsCounterName(origin.Metric)}
 	a.series[hash], t.series = s, append(t.series, s)
-	if s.up {
+	if s.up && len(t.ups) < maxUps {
 		t.ups = append(t.ups, s)
 	}
 	a.unstored++
@@ -161,10 +161,14 @@ func (a *account) judge(q *question, s *series, c *claim, h *hearing) (done bool
 
 // lifetime returns for how long the series is remembered without samples.
 func (s *series) lifetime(t timing) int64 {
-	if len(s.senders) > 0 && len(s.runs) > 0 && !s.tail().isEnded() {
-		return t.memory(s.step)
+	step, goesOn := s.step, false
+	for i := range s.senders {
+		step, goesOn = max(step, s.senders[i].step), goesOn || !s.senders[i].ended
 	}
-	return t.reach(s.step)
+	if goesOn {
+		return t.memory(step)
+	}
+	return t.reach(step)
 }
 
 // judgeImport lets the samples of a claim fill gaps. No live server waits for their sender.
@@ -187,7 +191,8 @@ func (s *series) fill(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
 	case p.isInside():
 		return storeIf(p.ownBefore)
 	case x.Stale:
-		return storeIf(p.ownBefore && (p.after == nil || p.ownAfter || p.after.first.T-p.T > h.timing.horizon(p.step)))
+		isEnd := p.after == nil || p.ownAfter || p.after.first.T-p.T > h.timing.horizon(p.step)
+		return storeIf(isEnd && (p.before == nil || p.ownBefore))
 	case !p.isGap(h):
 		return haclaim.Drop
 	}
@@ -218,6 +223,10 @@ func (a *account) forget(s *series) {
 	}
 	isForgotten := func(s *series) bool { return s.forgotten }
 	t.series, t.ups, t.forgotten = slices.DeleteFunc(t.series, isForgotten), slices.DeleteFunc(t.ups, isForgotten), 0
+	a.forgetIfEmpty(t)
+}
+
+func (a *account) forgetIfEmpty(t *target) {
 	if len(t.series) == 0 {
 		delete(a.targets, t.key)
 		a.charge(-targetBytes)
@@ -242,6 +251,9 @@ func (a *account) expire(now int64) {
 		for i := range s.runs {
 			used[s.runs[i].by] = true
 		}
+	}
+	for _, t := range a.targets { // a read that fails may leave one
+		a.forgetIfEmpty(t)
 	}
 	servers := len(a.servers)
 	maps.DeleteFunc(a.servers, func(_ serverKey, s *server) bool { return !used[s] })

@@ -16,14 +16,15 @@ type trend struct {
 	named bool
 	// missing is the number of rises that it takes to pass for a counter again, after it has fallen as none does.
 	missing uint8
-	// rises counts up to enoughRises.
-	rises uint8
+	// steps counts its pairs of neighbouring values, and rises those that rise. Both end at enoughRises.
+	steps, rises uint8
 }
 
 const enoughRises, risesAfterDip = 3, 20
 
 // observe notes two neighbouring stored values, the later of which has a time.
 func (t *trend) observe(earlier, later float64, at int64) {
+	t.steps = min(t.steps+1, enoughRises)
 	switch {
 	case later > earlier:
 		t.rises, t.missing = min(t.rises+1, enoughRises), max(t.missing, 1)-1
@@ -43,7 +44,8 @@ func (t *trend) falls(earlier, later float64) bool {
 	if t.isNamedCounter() {
 		return later < earlier
 	}
-	return t.rises == enoughRises && t.missing == 0 && overlap.FallsSlightly(earlier, later)
+	mayBeCounter := t.rises == enoughRises || t.rises == t.steps // a young series gets the benefit of the doubt
+	return mayBeCounter && t.missing == 0 && overlap.FallsSlightly(earlier, later)
 }
 
 // compareToTail returns 1 if a server has read a counter after its last stored value, -1 if before, and 0 if that does not show.

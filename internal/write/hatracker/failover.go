@@ -42,7 +42,7 @@ func (s *series) overdue(me *sender, h *hearing) (after int64, _ bool) {
 	switch {
 	case h.noMemory: // the server repeats a deferred sample, and sends no later ones
 		clock = max(clock, h.now)
-	case t.owner() == stranger, me.ended && isAwaited: // no later samples may come
+	case t.owner() == stranger && s.mayBeAlone(me), me.ended && isAwaited: // no later samples may come
 		clock = me.clock(h.now)
 		h.wait(s)
 	}
@@ -58,6 +58,11 @@ func (s *series) overdue(me *sender, h *hearing) (after int64, _ bool) {
 	return t.succeeded, min(clock, t.succeeded)-max(theirs.last, t.current().after) > horizon // the owner goes on without the series
 }
 
+// mayBeAlone reports whether a server may be that of the stored samples, although their times do not show it.
+func (s *series) mayBeAlone(me *sender) bool {
+	return me.preferred || len(s.runs) == 0 || s.tail().isAnonymous()
+}
+
 // failOver begins the turn of a contender, unless it must wait for the owner's backlog or for more of its own samples.
 func (t *target) failOver(c contender, h *hearing) {
 	me := c.series.senderOf(c.server)
@@ -66,6 +71,10 @@ func (t *target) failOver(c contender, h *hearing) {
 	}
 	after, overdue := c.series.overdue(me, h)
 	if !overdue {
+		return
+	}
+	if t.owner() == stranger && me.isLone() { // no other server has come, so it was this one's
+		t.current().server = c.server
 		return
 	}
 	early, known := t.earlyUntil(c.server, after, h.timing)
@@ -104,7 +113,7 @@ func (t *target) earlyUntil(of *server, after int64, timing timing) (until int64
 			known = known && tail.isEnded()
 			continue
 		}
-		due := tail.dueBy(after, step)
+		due := t.dueBy(after, tail, step)
 		safe := due + overlap.SafeDistance(step)
 		lastFall, firstRise := s.compareHeld(me, step)
 		fell, known = max(fell, min(lastFall, safe)), known && lastFall != forever

@@ -27,16 +27,6 @@ func (r *run) isEnded() bool { return r.marker != never }
 
 func (r *run) endsBy(t int64) bool { return r.isEnded() && r.marker <= t }
 
-// dueBy returns when the last scrape up to a time was due, if the run had gone on. That is the
-// same for all series of a scrape, also for those in a late request.
-func (r *run) dueBy(t, step int64) int64 {
-	if r.last.T > t {
-		return t
-	}
-	tolerance := step / 20
-	return t - max((t-r.last.T+tolerance)%step-tolerance, 0)
-}
-
 // tail returns the last run, or nil.
 func (s *series) tail() *run { return s.runAt(len(s.runs) - 1) }
 
@@ -124,7 +114,7 @@ func (s *series) insert(me *sender, p *place, h *hearing) haclaim.Fate {
 
 // advance notes a value that is stored as the last one.
 func (s *series) advance(me *sender, p *place, begins bool) {
-	s.step = s.stepOf(me)
+	s.step = cmp.Or(me.step, s.step)
 	if p.before != nil {
 		s.trend.observe(p.before.last.V, p.V, p.T)
 	}

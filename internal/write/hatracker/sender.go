@@ -97,6 +97,9 @@ func (me *sender) noteValue(x *haclaim.Sample) {
 	me.value = x.Value
 }
 
+// isLone reports whether nothing shows that the server is one of a pair.
+func (me *sender) isLone() bool { return me.preferred && len(me.server.twins) == 0 }
+
 // clock estimates the time of the samples that the server would send at a time of the node's clock.
 func (me *sender) clock(now int64) int64 { return me.last + now - me.heard }
 

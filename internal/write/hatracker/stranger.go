@@ -14,7 +14,6 @@ var stranger = new(server)
 
 // resume gives a target with stored samples to the stranger.
 func (t *target) resume(h *hearing) {
-	var rhythm *run
 	for _, s := range t.series {
 		tail := s.tail()
 		if tail == nil {
@@ -24,14 +23,6 @@ func (t *target) resume(h *hearing) {
 			t.begin(turn{server: stranger, after: never}, h.now)
 		}
 		t.progress(s, tail.last, h)
-		if tail.step != 0 && (rhythm == nil || tail.last.T > rhythm.last.T) {
-			rhythm = tail
-		}
-	}
-	for _, s := range t.series {
-		if tail := s.tail(); tail != nil && tail.step == 0 && rhythm != nil && rhythm.hasRhythm(tail.last.T) { // too young to show it
-			tail.step = rhythm.step
-		}
 	}
 	t.judged, t.loaded = t.newest, h.now
 }
@@ -43,7 +34,7 @@ func (s *series) recognize(me *sender, x *haclaim.Sample) {
 	if tail == nil || tail.by != stranger || !s.isOwn(tail, me, point{x.Time, x.Value}) {
 		return
 	}
-	if t.turns[0].server == stranger && t.isScrapedAt(tail.last.T) {
+	if t.turns[0].server == stranger && t.isScrapedAt(x.Time) {
 		t.turns[0].server = me.server
 	}
 	tail.by = me.server
@@ -60,20 +51,28 @@ func (t *target) isScrapedAt(at int64) bool {
 // isOwn reports whether a run, which may be nil, counts as that of a server with a sample at a point.
 // Irregular times count as those of the only server that sends the series, if that is the owner or the elected one.
 func (s *series) isOwn(r *run, me *sender, x point) bool {
+	if r == nil || r.by != stranger {
+		return r != nil && r.by == me.server
+	}
+	first := stranger
+	if len(s.target.turns) > 0 {
+		first = s.target.turns[0].server
+	}
+	fits := r.step != 0 && r.hasRhythm(x.T) && max(x.T-r.last.T, r.first.T-x.T) > r.step/2 // two servers may have nearly the same times
 	switch {
-	case r == nil:
-		return false
-	case r.by != stranger:
-		return r.by == me.server
+	case fits && me.isLone():
+		return true
 	case s.dipsBeside(r, x):
 		return false
-	case r.step != 0: // two servers may have nearly the same times
-		return r.hasRhythm(x.T) && max(x.T-r.last.T, r.first.T-x.T) > r.step/2
-	case len(s.senders) != 1, len(s.target.turns) == 0:
+	case fits, first == me.server && me.isLone():
+		return true
+	case r.step != 0:
 		return false
+	case len(s.senders) == 0: // an import, whose samples are compared again when they are stored
+		return true
 	}
-	first := s.target.turns[0].server
-	return first == me.server || first == stranger && me.preferred
+	missesScrape := s.target.isScrapedAt(r.last.T) && !s.target.isScrapedAt(x.T) // the run is only too young to show its rhythm
+	return len(s.senders) == 1 && (first == me.server || first == stranger && me.preferred && !missesScrape)
 }
 
 // dipsBeside reports whether a counter would fall slightly between a run and a value near it. No server's own data do that.
@@ -96,7 +95,6 @@ func (r *run) hasRhythm(t int64) bool {
 
 // inRhythm reports whether a sample at a distance from another is a scrape of the same server.
 func inRhythm(distance, step int64) bool {
-	const jitter = 20
 	off := max(distance, -distance) % step
 	return min(off, step-off) <= min(jitter, step/4)
 }

@@ -34,11 +34,19 @@ func (r releases) CanonicalLabels(dst []byte, i int) ([]byte, error) {
 	return append(dst, r[i].labels...), nil
 }
 
+func (r releases) bytes() (n int64) {
+	for i := range r {
+		n += int64(len(r[i].labels) + bytesOf(r[i].samples))
+	}
+	return n
+}
+
 // sweep returns the held samples that are due.
 func (a *account) sweep(now int64) releases {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	h, waiting := &hearing{account: a, timing: a.timing, now: now, sweeps: true, released: a.unwritten}, a.waiting
+	a.charge(-a.unwritten.bytes())
 	a.waiting, a.unwritten = make(map[*series]struct{}), nil
 	for s := range waiting {
 		h.settle(s)
@@ -54,6 +62,7 @@ func (t *Tracker) storeReleased(ctx context.Context, a *account, released releas
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.unwritten = append(a.unwritten, unwritten...)
+		a.charge(unwritten.bytes())
 	}
 	return err
 }

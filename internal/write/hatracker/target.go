@@ -48,7 +48,7 @@ type target struct {
 	// of the owner's last progress, and of the first failover since then that was put off.
 	heard, woke, progressed, postponed int64
 
-	// series are all that the table has of the target, and ups those of the metric up.
+	// series are all that the table has of the target, and ups the first maxUps of the metric up.
 	series, ups []*series
 	// forgotten counts those that have left the table since. They are empty.
 	forgotten int
@@ -73,6 +73,9 @@ type turn struct {
 
 // maxTurns limits the turns that a target remembers for late samples.
 const maxTurns = 32
+
+// maxUps limits the scrapes of a target that are looked at for one sample.
+const maxUps = 128
 
 func (t *target) current() *turn { return &t.turns[len(t.turns)-1] }
 
@@ -132,6 +135,27 @@ func (t *target) progress(s *series, x point, h *hearing) {
 	if x.T > t.succeeded && s.showsSuccess(x.V) {
 		t.succeeded, t.since, t.postponed = x.T, t.offered, forever
 	}
+}
+
+// dueBy returns when the last scrape up to a time was due, if a run had gone on. That is the same for all series
+// of a scrape, also for those in a late request. A scrape may be a little late, unless another one may have that time.
+func (t *target) dueBy(at int64, r *run, step int64) int64 {
+	if r.last.T > at {
+		return at
+	}
+	tolerance := step / 20
+	if len(t.ups) > 1 {
+		tolerance = jitter
+	}
+	return at - max((at-r.last.T+tolerance)%step-tolerance, 0)
+}
+
+// hasOwnTime reports whether a server's sample is known not to have the time of a scrape, as with an exporter's timestamps or a rule.
+func (t *target) hasOwnTime(of *server, at int64) bool {
+	return len(t.ups) > 0 && !slices.ContainsFunc(t.ups, func(up *series) bool {
+		theirs := up.senderOf(of)
+		return theirs == nil || theirs.step == 0 || inRhythm(at-theirs.last, theirs.step)
+	})
 }
 
 // mayBeCopy reports whether the owner is likely to send what another server has scraped. Without

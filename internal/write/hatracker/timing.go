@@ -14,6 +14,8 @@ const (
 	forever int64 = 1 << 61
 	// usualStep stands in for an unknown step. It is Prometheus' default.
 	usualStep = int64(time.Minute / time.Millisecond)
+	// jitter is how far the time of a scrape may be off its schedule.
+	jitter = 20
 	// longestStep is how long a series is remembered at most. Jobs with a longer interval are stored from every server.
 	longestStep = int64(130 * time.Minute / time.Millisecond)
 )

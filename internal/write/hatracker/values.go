@@ -1,6 +1,8 @@
 package hatracker
 
 import (
+	"cmp"
+
 	"github.com/quorate/quorate/internal/write/haclaim"
 	"github.com/quorate/quorate/internal/write/overlap"
 )
@@ -10,7 +12,10 @@ import (
 // decide returns the fate of a value, and records one that is to be stored. It is Undecided if that must be held.
 func (s *series) decide(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
 	p := s.placeOf(me, x)
-	if p.isInside() {
+	switch {
+	case !p.ownBefore && s.target.owner() == stranger && me.isLone(): // the stored samples may be its own
+		return h.wait(s)
+	case p.isInside():
 		return storeIf(p.ownBefore)
 	}
 	at, distance := s.turnAt(me, &p)
@@ -44,7 +49,7 @@ func (s *series) turnAt(me *sender, p *place) (at int, distance int64) {
 	for i := len(turns) - 1; i > 0; i-- {
 		after := turns[i].after
 		if turns[i].server == me.server && p.before != nil && !p.ownBefore {
-			after = p.before.dueBy(after, p.step)
+			after = s.target.dueBy(after, p.before, p.step)
 		}
 		if p.T > after {
 			return i, p.T - after
@@ -59,7 +64,7 @@ func (s *series) decideInTurn(me *sender, p *place, at int, distance int64, h *h
 	switch {
 	case p.after == nil && s.mayPrecedeReturn(p, at, h):
 		return h.wait(s)
-	case overlap.Collide(distance, p.step, false) && s.changesServer(p, at):
+	case overlap.Collide(distance, p.step, false) && s.changesServer(p, at) && !t.hasOwnTime(me.server, p.T):
 		return haclaim.Drop
 	}
 	isEarly := me.server == t.successor && p.T <= t.early
@@ -89,6 +94,8 @@ func (s *series) decideForStandby(me *sender, p *place, turn *turn, h *hearing) 
 	t, theirs := s.target, s.progressOf(turn.server, me, h)
 	lacks := theirs == nil || theirs.ended
 	switch {
+	case me.server == t.owner() && p.after == nil && t.hasOwnTime(me.server, p.T): // the turns say nothing of its time
+		return haclaim.Store
 	case !lacks && theirs.last < p.T && turn == t.current():
 		return haclaim.Undecided
 	case !lacks && theirs.last < p.T:
@@ -103,21 +110,21 @@ func (s *series) decideForStandby(me *sender, p *place, turn *turn, h *hearing) 
 
 // decideAlone returns the fate of a value of a series that the server of its turn has ended, or has not sent. theirs is then nil.
 func (s *series) decideAlone(me, theirs *sender, p *place, turn *turn, h *hearing) haclaim.Fate {
-	horizon := h.timing.horizon(s.stepOf(me))
+	t, horizon := s.target, h.timing.horizon(s.stepOf(me))
 	endedAlone := theirs != nil && me.marked < theirs.last-horizon
 	switch {
-	case p.ownBefore && p.before.last.T > max(turn.after, s.target.judged): // it has waited before
+	case p.ownBefore && p.before.last.T > max(turn.after, t.judged): // it has waited before
 		return haclaim.Store
-	case theirs == nil && !s.target.mayBeCopy(me.server), len(s.runs) == 0 && !h.account.mayHoldNew():
+	case p.ownBefore && me.isLone(), theirs == nil && !t.mayBeCopy(me.server), len(s.runs) == 0 && !h.account.mayHoldNew():
 		return haclaim.Store
 	case me.clock(h.now)-p.T <= horizon, !endedAlone && h.now-me.waiting < int64(h.timing): // shards send a backlog at different paces
 		return h.wait(s)
 	case theirs != nil && p.T < me.marked && me.marked-theirs.last <= horizon: // both have ended it
 		return haclaim.Drop
-	case theirs != nil && theirs.last <= s.target.failed && turn == s.target.current(): // it may be back in a late request
+	case theirs != nil && turn == t.current() && theirs.last <= t.failed && t.succeeded-t.failed > p.step: // its scrape has recovered, so it may be in a late request
 		return h.wait(s)
 	}
-	return storeIf(p.ownBefore || !s.target.isRelabelled(me, p.T, h))
+	return storeIf(p.ownBefore || !t.isRelabelled(me, p.T, h))
 }
 
 // progressOf returns what a server has sent of the series. It is nil if no samples of it are to be expected.
@@ -127,7 +134,7 @@ func (s *series) progressOf(of *server, me *sender, h *hearing) *sender {
 	if tail := s.tail(); theirs == nil && tail != nil && tail.by == stranger {
 		theirs = &sender{server: stranger, last: max(tail.last.T, tail.marker), ended: tail.isEnded(), heard: s.target.loaded}
 	}
-	if theirs == nil || h.now-max(theirs.heard, s.target.woke) > h.timing.memory(s.stepOf(me)) {
+	if theirs == nil || h.now-max(theirs.heard, s.target.woke) > h.timing.memory(cmp.Or(me.step, s.step)) {
 		return nil
 	}
 	return theirs
