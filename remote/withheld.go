@@ -34,11 +34,11 @@ type claims struct {
 	bytes, paid int64
 
 	// The rest is the memory of a deduplication. series are those of its haclaim.Request, which share samples, and
-	// claimed has the row of each sample. groups finds a position in series by the hashes of labels and server.
+	// claimed has the row of each sample. firsts is a hash table of positions in withheld, plus 1.
 	series  []haclaim.Series
 	samples []haclaim.Sample
 	claimed []claimedRow
-	groups  map[uint64]int32
+	firsts  []int32
 }
 
 // withheld is a series of the request that names a server of an HA cluster.
@@ -62,12 +62,9 @@ func (c *claims) reset() {
 	dropOutsized(&c.withheld, keepSeries)
 	dropOutsized(&c.positions, keepSeries)
 	dropOutsized(&c.labels, keepBytes)
-	if len(c.series) > keepSeries {
-		c.groups = nil
-	}
+	dropOutsized(&c.firsts, 4*keepSeries)
 	clear(c.series)
 	clear(c.samples)
-	clear(c.groups)
 	c.series, c.samples, c.claimed = c.series[:0], c.samples[:0], c.claimed[:0]
 	dropOutsized(&c.series, keepSeries)
 	dropOutsized(&c.samples, keepSeries)

@@ -77,24 +77,34 @@ func (a *account) mayHoldNew() bool {
 func (a *account) judgeAll(q *question, h *hearing) (unread []*claim) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.timing = q.timing
+	a.timing, h.previous = q.timing, nil
 	for i := range q.claims {
 		c := &q.claims[i]
-		s := a.series[c.hash]
+		s := a.find(c.hash, h.previous)
 		switch {
 		case s != nil && q.rejected && !s.admitted:
 			a.forget(s)
 		case len(c.samples) == 0:
 			c.standby = s != nil && s.isOwnedByAnother(c.replica)
 		case c.samples[0].Fate != haclaim.Undecided, s == nil && c.labels == nil:
-		default:
-			if !a.judge(q, s, c, h) && c.labels != nil {
-				unread = append(unread, c)
-			}
+		case !a.judge(q, s, c, h) && c.labels != nil:
+			unread = append(unread, c)
 		}
 	}
 	h.conclude()
 	return unread
+}
+
+// find returns a series, or nil. Servers repeat their series in one order, so it first tries the one that
+// has followed the previous series before. That waits for memory once, where the map waits three times.
+func (a *account) find(hash uint64, previous *sender) *series {
+	if previous == nil {
+		return a.series[hash]
+	}
+	if s := previous.next; s == nil || s.hash != hash || s.forgotten {
+		previous.next = a.series[hash]
+	}
+	return previous.next
 }
 
 // targetOf returns the target of an origin.
@@ -113,22 +123,23 @@ func (a *account) add(hash uint64, canonical []byte, clusterLabel string) *serie
 	origin := haclaim.OriginOf(canonical, clusterLabel)
 	t := a.targetOf(origin)
 	s := &series{hash: hash, labels: bytes.Clone(canonical), target: t, up: string(origin.Metric) == "up", report: origin.IsReport()}
-	s.runs = s.oneRun[:0]
+	s.runs, s.senders = s.oneRun[:0], s.twoSenders[:0]
 	s.trend = trend{fell: never, named: overlap.IsCounterName(origin.Metric)}
 	a.series[hash], t.series = s, append(t.series, s)
 	if s.up && len(t.ups) < maxUps {
 		t.ups = append(t.ups, s)
 	}
 	a.unstored++
-	a.charge(s.bytes())
+	a.update(s, func() {})
 	return s
 }
 
 // update accounts for a change of a series.
 func (a *account) update(s *series, change func()) {
-	before, wasUnstored := s.bytes(), len(s.runs) == 0
+	before, wasUnstored := s.charged, len(s.runs) == 0
 	change()
-	a.charge(s.bytes() - before)
+	s.charged = s.bytes()
+	a.charge(s.charged - before)
 	if wasUnstored && len(s.runs) > 0 {
 		a.unstored--
 	}
@@ -154,6 +165,7 @@ func (a *account) judge(q *question, s *series, c *claim, h *hearing) (done bool
 			me = s.addSender(a.serverOf(s.target, c.replica), c.samples[0].Time)
 		}
 		s.judge(c, me, h)
+		h.previous = me
 	})
 	s.expires = h.now + s.lifetime(h.timing)
 	return true
@@ -186,7 +198,8 @@ func (a *account) judgeImport(s *series, c *claim, h *hearing) {
 
 // fill returns the fate of an imported sample.
 func (s *series) fill(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
-	p := s.placeOf(me, x)
+	var p place
+	p.find(s, me, x)
 	switch {
 	case p.isInside():
 		return storeIf(p.ownBefore)
@@ -213,7 +226,7 @@ func (a *account) forget(s *series) {
 	t := s.target
 	delete(a.series, s.hash)
 	delete(a.waiting, s)
-	a.charge(-s.bytes())
+	a.charge(-s.charged)
 	if len(s.runs) == 0 {
 		a.unstored--
 	}

@@ -16,6 +16,8 @@ type hearing struct {
 	// waiting has the series that have begun to wait, and contenders the targets whose owner is overdue.
 	waiting    []*series
 	contenders map[*target]contender
+	// previous is the sender of the claim before.
+	previous *sender
 	// released are the held samples that are to be stored.
 	released releases
 }

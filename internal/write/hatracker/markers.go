@@ -30,7 +30,8 @@ func (s *series) settleMarkers(h *hearing) {
 
 // decideMarker returns the fate of a marker, and records one that is to be stored.
 func (s *series) decideMarker(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
-	p := s.placeOf(me, x)
+	var p place
+	p.find(s, me, x)
 	isLast := s.isLastWord(me, x)
 	switch {
 	case p.before != nil && p.before.marker == x.Time: // a retry

@@ -47,7 +47,7 @@ func (s *series) last() int64 {
 
 // search returns the position of the first run that begins after a time.
 func (s *series) search(t int64) int {
-	if t > s.last() {
+	if len(s.runs) == 0 || t >= s.tail().first.T {
 		return len(s.runs)
 	}
 	at, _ := slices.BinarySearchFunc(s.runs, t+1, func(r run, t int64) int { return cmp.Compare(r.first.T, t) })
@@ -70,11 +70,11 @@ type place struct {
 	ownBefore, ownAfter bool
 }
 
-func (s *series) placeOf(me *sender, x *haclaim.Sample) place {
-	p := place{point: point{x.Time, x.Value}, step: cmp.Or(s.stepOf(me), usualStep)}
+// find finds the place of a server's sample in a series.
+func (p *place) find(s *series, me *sender, x *haclaim.Sample) {
+	p.T, p.V, p.step = x.Time, x.Value, cmp.Or(s.stepOf(me), usualStep)
 	p.before, p.after = s.around(x.Time)
 	p.ownBefore, p.ownAfter = s.isOwn(p.before, me, p.point), s.isOwn(p.after, me, p.point)
-	return p
 }
 
 // isInside reports whether the run before has the time.

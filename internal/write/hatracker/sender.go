@@ -11,6 +11,8 @@ import (
 // sender is what one server has sent of a series.
 type sender struct {
 	server *server
+	// held and markers are its samples whose fate is open, in order of time.
+	held, markers []haclaim.Sample
 	// first and last are the times of its samples, and marked that of its newest staleness marker.
 	first, last, marked int64
 	// value is its newest one, and fell the time at which that last fell.
@@ -18,10 +20,10 @@ type sender struct {
 	fell  int64
 	// distance is that of its last two values. step grows only after two long ones, since one is an outage.
 	distance, step int64
-	// held and markers are its samples whose fate is open, in order of time.
-	held, markers []haclaim.Sample
 	// heard is the node's clock at its newest sample, and waiting when held was last empty.
 	heard, waiting int64
+	// next is the series that has followed in its last request.
+	next *series
 	// ended means that its newest sample is a marker. preferred is that of its last claim.
 	ended, preferred bool
 }
@@ -58,10 +60,10 @@ func (s *series) addSender(from *server, first int64) *sender {
 		s.senders[i].server.meet(from)
 		from.meet(s.senders[i].server)
 	}
-	if s.senders == nil {
-		s.senders = make([]sender, 0, 2)
-	}
 	s.senders = append(s.senders, sender{server: from, first: first, last: never, marked: never, fell: never})
+	if len(s.senders) == 2 {
+		s.senders[1].held = s.twoHeld[:0]
+	}
 	return &s.senders[len(s.senders)-1]
 }
 

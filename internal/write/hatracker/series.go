@@ -25,9 +25,13 @@ type series struct {
 	// forgotten means that it has left the table, as it does at the time expires of the node's clock.
 	forgotten bool
 	expires   int64
+	// charged is the memory that its account counts for it.
+	charged int64
 
-	// runs start here, so that a judgement touches little memory.
-	oneRun [1]run
+	// runs, senders and the held values of the second sender start here, so that a judgement touches little memory.
+	oneRun     [1]run
+	twoSenders [2]sender
+	twoHeld    [2]haclaim.Sample
 }
 
 func (s *series) stepOf(me *sender) int64 {
@@ -53,7 +57,9 @@ func (s *series) judge(c *claim, me *sender, h *hearing) {
 			x.Fate = me.hold(x, h)
 		}
 	}
-	s.settle(h)
+	if !s.dropCopies(h) {
+		s.settle(h)
+	}
 	c.standby = s.isOwnedByAnother(c.replica)
 	if c.samples[len(c.samples)-1].Fate != haclaim.Store {
 		return
@@ -89,6 +95,29 @@ func (s *series) isEarlyCopy(me *sender, t int64, h *hearing) bool {
 	return t > latest && slices.ContainsFunc(s.senders, func(other sender) bool {
 		return other.server != me.server && other.last <= latest && h.now-other.last <= h.timing.horizon(other.step)
 	})
+}
+
+// dropCopies is a short form of settle for a healthy pair: it drops the held values that the owner's last run has
+// overtaken. It reports whether the owner is in time for all others, so that nothing else is to be decided.
+func (s *series) dropCopies(h *hearing) (isAll bool) {
+	tail := s.tail()
+	if tail == nil || tail.by == stranger || tail.isEnded() || h.noMemory || s.report {
+		return false
+	}
+	if current := s.target.current(); tail.by != current.server || tail.last.T <= current.after {
+		return false
+	}
+	for i := range s.senders {
+		me := &s.senders[i]
+		for len(me.held) > 0 && me.server != tail.by && tail.first.T <= me.held[0].Time && me.held[0].Time <= tail.last.T {
+			me.drop(0)
+		}
+		isInTime := len(me.held) == 0 || me.server != tail.by && me.held[0].Time > tail.last.T && me.last-tail.last.T <= max(int64(h.timing), s.step)
+		if len(me.markers) > 0 || !isInTime {
+			return false
+		}
+	}
+	return true
 }
 
 // settle decides about the held samples, as far as it can. The hearing gets those that are to be stored.
@@ -128,16 +157,20 @@ func (s *series) isOwnedByAnother(replica name) bool {
 
 // bytes returns about how much memory the series takes in a table.
 func (s *series) bytes() int64 {
-	const seriesBytes, runBytes, senderBytes = 224, 56, 136
-	n := seriesBytes + runBytes*(cap(s.runs)-1) + senderBytes*cap(s.senders) + len(s.labels)
+	const seriesBytes, runBytes, senderBytes = 680, 56, 144
+	n := seriesBytes + runBytes*(cap(s.runs)-1) + senderBytes*(cap(s.senders)-2) + len(s.labels)
 	for i := range s.senders {
 		n += bytesOf(s.senders[i].held) + bytesOf(s.senders[i].markers)
+	}
+	if len(s.senders) > 1 { // seriesBytes has twoHeld
+		n -= len(s.twoHeld) * sampleBytes
 	}
 	return int64(n)
 }
 
+const sampleBytes = 56
+
 func bytesOf(samples []haclaim.Sample) int {
-	const sampleBytes = 56
 	n := sampleBytes * cap(samples)
 	for i := range samples {
 		n += len(samples[i].Histogram)

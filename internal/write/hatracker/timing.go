@@ -27,7 +27,12 @@ type timing int64
 func (t timing) delay() int64 { return int64(t) / 3 }
 
 // patience is the longest distance of two samples that is no gap.
-func (t timing) patience(step int64) int64 { return max(int64(t), cmp.Or(step, usualStep)+t.delay()) }
+func (t timing) patience(step int64) int64 {
+	if step == 0 {
+		step = usualStep
+	}
+	return max(int64(t), step+t.delay())
+}
 
 // horizon is patience for times that are read from the clocks of two servers.
 func (t timing) horizon(step int64) int64 { return t.patience(step) + overlap.ClockSkew }

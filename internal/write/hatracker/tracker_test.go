@@ -489,15 +489,17 @@ func TestWithoutMemoryAStandbyKeepsItsSamples(t *testing.T) {
 	s.config.MaxBytes = 1
 	s.restart()
 	s.scrapes("a", 0, 4*step, step)
-	require.Equal(t, haclaim.Drop, s.scrape("b", "m", 3*step+step/3), "one is held")
-	needed := 4*step + step/3
+	for n := range int64(2) {
+		require.Equal(t, haclaim.Drop, s.scrape("b", "m", (3+n)*step+step/3), "two are held")
+	}
+	needed := 5*step + step/3
 	require.Equal(t, haclaim.Defer, s.scrape("b", "m", needed))
 	for range 24 {
 		s.now += 5 * second
 		s.write(requestOf("b", "m", needed))
 	}
 	require.Equal(t, haclaim.Store, s.write(requestOf("b", "m", needed)))
-	require.Equal(t, "aaaab", s.servers("m"))
+	require.Equal(t, "aaaabb", s.servers("m"))
 }
 
 func TestHAClustersAboveTheLimitAreDeduplicatedWithoutAnElection(t *testing.T) {

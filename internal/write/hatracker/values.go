@@ -11,7 +11,8 @@ import (
 
 // decide returns the fate of a value, and records one that is to be stored. It is Undecided if that must be held.
 func (s *series) decide(me *sender, x *haclaim.Sample, h *hearing) haclaim.Fate {
-	p := s.placeOf(me, x)
+	var p place
+	p.find(s, me, x)
 	switch {
 	case !p.ownBefore && s.target.owner() == stranger && me.isLone(): // the stored samples may be its own
 		return h.wait(s)
