@@ -94,10 +94,7 @@ func (s *pairStory) check(t *testing.T, graph func(string) pairGraph, stored []p
 				got, wants = s.invert(got), [2]pairGraph{s.invert(wants[0]), s.invert(wants[1])}
 			}
 			for at := int64(0); at < s.length-s.skew()-s.step; at += pairGrid {
-				if question.truth > 0 && math.Abs(got[at]-question.truth) <= question.slack && !g.down.meets(pairSpan{at - pairWindow, at - s.step}) && g.known.has(at-s.step) {
-					continue
-				}
-				if why := s.disagreement(g, at, question.window, question.slack, got, wants); why != "" {
+				if why := s.disagreement(g, at, question.window, question.slack, question.truth, got, wants); why != "" {
 					t.Fatalf("%s at %d: %s\n%s\n%s", expression, at, why, strings.Join(s.notes, "\n"), s.describe(g, stored, at))
 				}
 			}
@@ -118,7 +115,7 @@ func (s *pairStory) invert(absent pairGraph) pairGraph {
 
 // disagreement returns "" if an answer agrees with that of a server, within a scrape and the skew of the clocks.
 // A server that is dead has no answer, and cannot stand in for the other.
-func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64, got pairGraph, wants [2]pairGraph) string {
+func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack, truth float64, got pairGraph, wants [2]pairGraph) string {
 	near := s.step + s.skew() + pairGrid
 	reach := pairSpan{at - cmp.Or(window, pairLookback) - near, at + near}
 	if s.isTorn(g, reach, window) || s.isForgottenInFailover(g, reach) || s.hidesSkew(g, reach) || s.failsWhileOtherIsLate(g, reach) || s.beginsLate(g, reach) {
@@ -139,6 +136,9 @@ func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64,
 			}
 		}
 	}
+	if s.servers[0].misses(g, reach) || s.servers[1].misses(g, reach) {
+		low, high = min(low, cmp.Or(truth, low)), max(high, truth)
+	}
 	v, has := got[at]
 	switch {
 	case witnesses == 0:
@@ -152,10 +152,14 @@ func (s *pairStory) disagreement(g *pairTarget, at, window int64, slack float64,
 	return ""
 }
 
+// misses reports whether the server lacks scrapes of a target within a span.
+func (p *pairServer) misses(g *pairTarget, within pairSpan) bool {
+	return anyMeets(p.dead, within) || anyMeets(p.failing[g.name], within)
+}
+
 // needsFailover reports whether a server is dead for longer than the failover time, and has scraped the target before.
 func (s *pairStory) needsFailover(g *pairTarget, dead pairSpan) bool {
-	outlivesSkew := g.known.to-g.known.from > s.skew()+2*s.step
-	return dead.to-dead.from > 40*pairSecond+s.step && g.known.from < dead.from && outlivesSkew
+	return dead.to-dead.from > 40*pairSecond+s.step && g.known.from < dead.from
 }
 
 // isTorn reports whether an answer depends on scrapes of which a killed server has sent only some series.
@@ -231,6 +235,9 @@ func (s *pairStory) beginsLate(g *pairTarget, within pairSpan) bool {
 // hidesSkew reports whether a backlog may meet the first samples that a judge has of the other server, or its last. No
 // values of equal times then show the skew, and each counter is kept from falling by itself.
 func (s *pairStory) hidesSkew(g *pairTarget, within pairSpan) bool {
+	if s.skew() > 0 && g.known.to-g.known.from <= s.skew()+2*s.step { // the servers have no times of it in common
+		return true
+	}
 	starts := append(slices.Clone(s.forgotten), pairSpan{g.down.from, g.down.from + 1}, pairSpan{g.known.to, g.known.to + 1})
 	for _, dead := range slices.Concat(s.servers[0].dead, s.servers[1].dead) {
 		starts = append(starts, pairSpan{dead.to, dead.to + 1})

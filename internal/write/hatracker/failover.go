@@ -73,8 +73,10 @@ func (t *target) failOver(c contender, h *hearing) {
 	if !overdue {
 		return
 	}
-	if t.owner() == stranger && me.isLone() { // no other server has come, so it was this one's
-		t.current().server = c.server
+	if t.owner() == stranger && me.isLone() {
+		if h.now-t.loaded >= int64(h.timing) { // no other server has come, so the stored samples are this one's
+			t.current().server = c.server
+		}
 		return
 	}
 	early, known := t.earlyUntil(c.server, after, h.timing)

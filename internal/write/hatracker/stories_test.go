@@ -158,3 +158,20 @@ func TestProtocol28ANewCounterWithoutASuffixDoesNotFall(t *testing.T) {
 	s.play(rising(slices.Concat(scrapesOf("a", "pgfault@h", minute, 20*step, step, 0), scrapesOf("b", "pgfault@h", minute+2*second, 20*step, step, 30*second))), 0)
 	require.NotContains(t, s.servers("pgfault@h"), "b")
 }
+
+// The owner fails one scrape, and is cut off when only a part of the next one has arrived.
+func TestProtocol28AFailoverAfterAFailedScrapeMixesNoScrapes(t *testing.T) {
+	s := newSite(t)
+	events := []event{{at: 10 * step, server: "a", series: "up@h", t: 10 * step}}
+	for _, series := range []string{"up@h", "x@h", "y@h"} {
+		events = slices.Concat(events, scrapesOf("a", series, 0, 10*step, step, 0), scrapesOf("b", series, 12*second, 30*step, step, 0))
+	}
+	for _, series := range []string{"x@h", "y@h"} {
+		events = append(events, event{at: 10 * step, server: "a", series: series, t: 10 * step, v: stale})
+	}
+	for series, at := range map[string]int64{"up@h": 11 * step, "x@h": 11 * step, "y@h": 25 * step} {
+		events = append(events, event{at: at, server: "a", series: series, t: 11 * step, v: 1})
+	}
+	s.play(events, 0)
+	require.Equal(t, strings.ReplaceAll(s.servers("x@h"), "A", ""), strings.ReplaceAll(s.servers("y@h"), "A", ""))
+}

@@ -113,6 +113,7 @@ func (s *series) decideForStandby(me *sender, p *place, turn *turn, h *hearing) 
 func (s *series) decideAlone(me, theirs *sender, p *place, turn *turn, h *hearing) haclaim.Fate {
 	t, horizon := s.target, h.timing.horizon(s.stepOf(me))
 	endedAlone := theirs != nil && me.marked < theirs.last-horizon
+	hasFailed := theirs != nil && theirs.last <= t.failed
 	switch {
 	case p.ownBefore && p.before.last.T > max(turn.after, t.judged): // it has waited before
 		return haclaim.Store
@@ -122,7 +123,9 @@ func (s *series) decideAlone(me, theirs *sender, p *place, turn *turn, h *hearin
 		return h.wait(s)
 	case theirs != nil && p.T < me.marked && me.marked-theirs.last <= horizon: // both have ended it
 		return haclaim.Drop
-	case theirs != nil && turn == t.current() && theirs.last <= t.failed && t.succeeded-t.failed > p.step: // its scrape has recovered, so it may be in a late request
+	case hasFailed && turn != t.current():
+		return haclaim.Drop
+	case hasFailed && t.succeeded-t.failed > p.step: // its scrape has recovered, so it may be in a late request
 		return h.wait(s)
 	}
 	return storeIf(p.ownBefore || !t.isRelabelled(me, p.T, h))
