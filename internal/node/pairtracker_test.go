@@ -33,8 +33,10 @@ type pairJudge struct {
 
 	t      *testing.T
 	config hatracker.Config
-	now    int64
-	stored []pairSample
+	// cluster is the value of that label, if the servers have it.
+	cluster string
+	now     int64
+	stored  []pairSample
 }
 
 func newPairJudge(t *testing.T) *pairJudge {
@@ -86,12 +88,12 @@ func (j *pairJudge) send(e pairEvent) {
 		return canonical, nil
 	}
 	for _, x := range e.samples {
-		series := labels.NewBuilder(x.series).Set("cluster", "eu").Labels()
+		series := labels.NewBuilder(x.series).Set("cluster", j.cluster).Labels()
 		i := slices.IndexFunc(all, func(other labels.Labels) bool { return labels.Equal(other, series) })
 		if i < 0 {
 			i, all = len(all), append(all, series)
 			canonical, _ := r.LabelsOf(i)
-			r.Series = append(r.Series, haclaim.Series{Position: i, Hash: haclaim.Hash(1, canonical, &r.Options), Cluster: "eu", Replica: fmt.Sprint(e.server)})
+			r.Series = append(r.Series, haclaim.Series{Position: i, Hash: haclaim.Hash(1, canonical, &r.Options), Cluster: j.cluster, Replica: fmt.Sprint(e.server)})
 		}
 		r.Series[i].Samples = append(r.Series[i].Samples, haclaim.Sample{Time: x.t, Value: x.v, Stale: value.IsStaleNaN(x.v)})
 	}
@@ -123,6 +125,7 @@ func TestProtocol28TheTrackerJoinsAPairLikeOnePrometheus(t *testing.T) {
 	live := func(seed uint64) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			story, j := newPairStory(rand.New(rand.NewPCG(seed, 28)), "restart"), newPairJudge(t)
+			j.cluster = []string{"eu", ""}[seed%2]
 			for _, e := range story.events {
 				j.pass(e.at)
 				if e.mishap != "" {

@@ -89,7 +89,11 @@ func (s *site) restart() {
 func labelsOf(series string) labels.Labels {
 	words := strings.Split(series, ",")
 	metric, instance, _ := strings.Cut(words[0], "@")
-	return labels.NewBuilder(labels.FromStrings(words[1:]...)).Set(labels.MetricName, metric).Set("instance", instance).Set("cluster", "eu").Labels()
+	all := map[string]string{"cluster": "eu"}
+	for pair := range slices.Chunk(words[1:], 2) {
+		all[pair[0]] = pair[1]
+	}
+	return labels.NewBuilder(labels.FromMap(all)).Set(labels.MetricName, metric).Set("instance", instance).Labels()
 }
 
 func (s *site) querier(_ context.Context, _ quorate.TenantID, mint, maxt int64) (storage.Querier, error) {

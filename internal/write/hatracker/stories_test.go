@@ -175,3 +175,14 @@ func TestProtocol28AFailoverAfterAFailedScrapeMixesNoScrapes(t *testing.T) {
 	s.play(events, 0)
 	require.Equal(t, strings.ReplaceAll(s.servers("x@h"), "A", ""), strings.ReplaceAll(s.servers("y@h"), "A", ""))
 }
+
+func TestWithoutAClusterLabelOnlyAnotherPairIsStoredAtOnce(t *testing.T) {
+	s := newSite(t)
+	s.send("a", "up@h,cluster,,site,north", 0, 1)
+	s.send("b", "m@h,cluster,,site,north", second, 1)
+	for _, metric := range []string{"up", "m"} {
+		s.send("c", metric+"@h,cluster,,site,south", 2*second, 1)
+	}
+	require.Empty(t, s.servers("m@h,cluster,,site,north"))
+	require.Equal(t, "c", s.servers("m@h,cluster,,site,south"))
+}

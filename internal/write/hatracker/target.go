@@ -158,10 +158,14 @@ func (t *target) hasOwnTime(of *server, at int64) bool {
 	})
 }
 
-// mayBeCopy reports whether the owner is likely to send what another server has scraped. Without
-// labels that name a pair, they may be of two pairs.
+// mayBeCopy reports whether the owner is likely to send what another server has scraped. Without labels that name
+// a pair, they are of two pairs if they have no series in common, and each has sent a series up.
 func (t *target) mayBeCopy(of *server) bool {
-	return t.scraped && (t.pair != 0 || t.owner() == stranger || slices.Contains(t.owner().twins, of))
+	sendsUp := func(by *server) bool {
+		return slices.ContainsFunc(t.ups, func(up *series) bool { return up.senderOf(by) != nil })
+	}
+	owner := t.owner()
+	return t.scraped && (t.pair != 0 || slices.Contains(owner.twins, of) || !sendsUp(owner) || !sendsUp(of))
 }
 
 // isRelabelled reports whether the target is stored, at a time, under labels that a server does not have. In
