@@ -35,6 +35,7 @@ type pairSite struct {
 	// origin is the time (ms) at which the story starts. external are the external labels of its servers.
 	origin   int64
 	external [2][]string
+	isCut    bool
 }
 
 func TestProtocol28APairAnswersLikeOnePrometheus(t *testing.T) {
@@ -101,6 +102,10 @@ func (s *pairSite) live(e pairEvent, story *pairStory) {
 	case "leaders":
 		s.changeLeaders()
 	case "cut":
+		if s.isCut { // a third open bucket is refused
+			return
+		}
+		s.isCut = true
 		var at int64
 		testwait.Until(s.t, "a cut", func() (err error) {
 			at, err = s.nodes[0].meta.Client.CutBucket(s.t.Context(), 1)

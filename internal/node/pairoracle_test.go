@@ -205,11 +205,17 @@ func (s *pairStory) isForgottenInFailover(g *pairTarget, within pairSpan) bool {
 		for i, p := range s.servers {
 			other := s.servers[1-i]
 			othersLate := slices.Concat(other.late[:]...)
-			sends := slices.ContainsFunc(p.late[:], func(late []pairSpan) bool { return !anyMeets(late, pairSpan{at.from - 6*pairSecond, at.from}) || !anyMeets(late, pairSpan{lately.from, lately.from + 1}) })
+			sends := slices.ContainsFunc(p.late[:], func(late []pairSpan) bool {
+				return !anyMeets(late, pairSpan{at.from - 6*pairSecond, at.from}) || !anyMeets(late, pairSpan{lately.from, lately.from + 1})
+			})
 			if sends && anyMeets(othersLate, pairSpan{lately.from, at.to + s.step}) && lately.meets(within) {
 				return true
 			}
-			for _, late := range slices.Concat(p.late[:]...) { // a backlog is held until the other server's may have come
+			for _, late := range slices.Concat(p.late[:]...) { // the samples before it stay held, and its backlog until the other's may have come
+				held := pairSpan{late.from - 40*pairSecond - s.step, late.from}
+				if late.meets(at) && anyMeets(othersLate, pairSpan{held.from, held.to - s.step}) && held.meets(within) {
+					return true
+				}
 				if lately.has(late.to) && late.meets(within) && anyMeets(slices.Concat(othersLate, other.dead, other.failing[g.name]), late) {
 					return true
 				}

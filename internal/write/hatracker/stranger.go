@@ -31,6 +31,9 @@ func (t *target) resume(h *hearing) {
 // If the run has the times of the target's scrapes, that server is the owner.
 func (s *series) recognize(me *sender, x *haclaim.Sample) {
 	t, tail := s.target, s.tail()
+	if me.isLone() && s.isBetweenScrapes(x.Time) {
+		me.server.meet(stranger)
+	}
 	if tail == nil || tail.by != stranger || !s.isOwn(tail, me, point{x.Time, x.Value}) {
 		return
 	}
@@ -38,6 +41,13 @@ func (s *series) recognize(me *sender, x *haclaim.Sample) {
 		t.turns[0].server = me.server
 	}
 	tail.by = me.server
+}
+
+// isBetweenScrapes reports whether a time is off the rhythm of a long run that has it. That shows a second server.
+func (s *series) isBetweenScrapes(at int64) bool {
+	const long = 4
+	r, _ := s.around(at)
+	return r != nil && r.by == stranger && r.step != 0 && at < r.last.T && r.last.T-r.first.T >= long*r.step && !r.hasRhythm(at)
 }
 
 // isScrapedAt reports whether the last stored samples of the metric up allow a scrape at a time.
