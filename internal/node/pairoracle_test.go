@@ -174,6 +174,9 @@ func (s *pairStory) isTorn(g *pairTarget, within pairSpan, window int64) bool {
 		for _, dead := range slices.Concat(s.servers[0].dead, s.servers[1].dead) {
 			ends = append(ends, dead.to)
 		}
+		for _, late := range slices.Concat(s.servers[0].late[0], s.servers[1].late[0]) {
+			ends = append(ends, late.from)
+		}
 		hasEnd := slices.ContainsFunc(ends, within.has)
 		return window > 0 && (hasEnd && lost.meets(within) || lost.meets(pairSpan{within.from, within.from + edge}) || lost.meets(pairSpan{within.to - edge, within.to}))
 	})

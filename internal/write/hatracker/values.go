@@ -105,6 +105,8 @@ func (s *series) decideForStandby(me *sender, p *place, turn *turn, h *hearing) 
 		return s.decideAlone(me, theirs, p, turn, h)
 	case p.after == nil, p.T > t.judged:
 		return haclaim.Drop
+	case s.stepOf(me) == 0: // the distance that it must keep is not known yet
+		return h.wait(s)
 	}
 	return storeIf(p.ownBefore || p.isGap(h) && !t.isRelabelled(me, p.T, h))
 }
@@ -113,13 +115,17 @@ func (s *series) decideForStandby(me *sender, p *place, turn *turn, h *hearing) 
 func (s *series) decideAlone(me, theirs *sender, p *place, turn *turn, h *hearing) haclaim.Fate {
 	t, horizon := s.target, h.timing.horizon(s.stepOf(me))
 	endedAlone := theirs != nil && me.marked < theirs.last-horizon
+	clock := me.clock(h.now)
+	if theirs != nil && !me.ended { // its own marker may be late
+		clock = me.last
+	}
 	hasFailed := theirs != nil && theirs.last <= t.failed
 	switch {
 	case p.ownBefore && p.before.last.T > max(turn.after, t.judged): // it has waited before
 		return haclaim.Store
 	case p.ownBefore && me.isLone(), theirs == nil && !t.mayBeCopy(me.server), len(s.runs) == 0 && !h.account.mayHoldNew():
 		return haclaim.Store
-	case me.clock(h.now)-p.T <= horizon, !endedAlone && h.now-me.waiting < int64(h.timing): // shards send a backlog at different paces
+	case clock-p.T <= horizon, !endedAlone && h.now-me.waiting < int64(h.timing): // shards send a backlog at different paces
 		return h.wait(s)
 	case theirs != nil && p.T < me.marked && me.marked-theirs.last <= horizon: // both have ended it
 		return haclaim.Drop
