@@ -96,18 +96,19 @@ func (s *series) collides(me *sender, p *place) bool {
 // addedFalls reports on which sides of a value a counter would have a reset that it does not have now.
 func (s *series) addedFalls(me *sender, p *place) (before, after bool) {
 	before = p.before != nil && s.trend.falls(p.before.last.V, p.V)
-	after = p.after != nil && s.trend.falls(p.V, p.after.first.V)
-	switch {
-	case p.before == nil:
-	case p.after == nil && s.trend.isNamedCounter():
-		before = s.compareToTail(me, p.point, p.step) < 0
-	case p.after == nil:
-	case s.trend.falls(p.before.last.V, p.after.first.V):
-		return before && after, before && after
-	case p.ownBefore: // the other server has yet to see this one's reset
-		after = after || before
+	if p.after == nil {
+		if p.before != nil && s.trend.isNamedCounter() {
+			before = s.compareToTail(me, p.point, p.step) < 0
+		}
+		return before, false
 	}
-	return before, after
+	next := p.after.first
+	after = s.trend.falls(p.V, next.V)
+	if p.before != nil && s.trend.falls(p.before.last.V, next.V) {
+		return before && after, before && after
+	}
+	hasReset := me.fell <= p.T && next.T-me.fell < overlap.SafeDistance(p.step) // which the other server has yet to see
+	return before, after || hasReset && s.trend.isNamedCounter() || before && p.ownBefore
 }
 
 // collides is overlap.Collide for a value at a distance from the run. Beside one that may be of the same server, only a fall counts.
