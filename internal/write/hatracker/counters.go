@@ -107,8 +107,11 @@ func (s *series) addedFalls(me *sender, p *place) (before, after bool) {
 	if p.before != nil && s.trend.falls(p.before.last.V, next.V) {
 		return before && after, before && after
 	}
+	if p.ownBefore {
+		return before, after || before
+	}
 	hasReset := me.fell <= p.T && next.T-me.fell < overlap.SafeDistance(p.step) // which the other server has yet to see
-	return before, after || hasReset && s.trend.isNamedCounter() || before && p.ownBefore
+	return before, after || hasReset && s.trend.isNamedCounter()
 }
 
 // collides is overlap.Collide for a value at a distance from the run. Beside one that may be of the same server, only a fall counts.
