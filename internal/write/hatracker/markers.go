@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/internal/write/haclaim"
 )
 
-// Staleness markers never change the fate of a value, so they cannot tear a scrape. One is stored where no server goes on with the series.
+// A stored staleness marker keeps out no value, so it cannot tear a scrape. A marker is stored where no server goes on with the series.
 
 // settleMarkers decides about the held markers, as far as it can.
 func (s *series) settleMarkers(h *hearing) {

@@ -104,7 +104,7 @@ func (t *Tracker) Sweep(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 		judges, known := t.stillJudges(ctx, a)
 		if judges {
-			_ = t.storeReleased(ctx, a, a.sweep(t.now().UnixMilli()))
+			_ = t.storeReleased(ctx, a, a.sweep(t.now().UnixMilli())) // the next sweep repeats it
 		}
 		cancel()
 		t.table.leave(a, known && !judges)

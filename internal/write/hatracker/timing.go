@@ -37,7 +37,7 @@ func (t timing) patience(step int64) int64 {
 // horizon is patience for times that are read from the clocks of two servers.
 func (t timing) horizon(step int64) int64 { return t.patience(step) + overlap.ClockSkew }
 
-// reach is how far the storage is read around a sample.
+// reach is how far the storage is read around a sample, and how long a series is remembered after its end.
 func (t timing) reach(step int64) int64 { return min(4*t.patience(max(step, usualStep)), longestStep) }
 
 // memory is how long the next sample of a series is awaited. After its first one, it may be of a slow job.
